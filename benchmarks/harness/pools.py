@@ -65,6 +65,7 @@ class Pool:
         for number, (zone, *flags) in enumerate(nodes):
             own = f"--folder={parent}/node-{number}", f"--port={ports[number]}", f"--zone={zone}"
             self._start("node", zone, *own, *of_disks, *flags)
+        self._init(*(flag for flag in of_all if flag != "--enforce-capacity"))
 
         pool_key = _key(parent, "pool-key")
         words = [*self.command, "gateway", *of_all, pool_key, "--access-keys={FOLDER}/access-keys"]
@@ -81,6 +82,12 @@ class Pool:
             assert gateway.process is not None
             self.pods.append(Pod("gateway", zone, gateway.process.pid))
             self.gateways[self.pods[-1]] = gateway
+
+    def _init(self, *flags: str) -> None:
+        """Give the pool its birth. A commit without that command exits with 2, and needs none."""
+        words = [*self.command, "cluster", "init", *flags]
+        done = subprocess.run(words, capture_output=True, text=True, check=False)
+        assert done.returncode == 0 or "invalid choice: 'init'" in done.stderr, done.stderr
 
     def _start(self, role: str, zone: str, *flags: str) -> None:
         with (self.parent / f"{role}-{len(self.pods)}.log").open("wb") as log:

@@ -6,6 +6,8 @@ give them. Imported by test_separate_processes.py.
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import itertools
 import json
 import urllib.error
@@ -14,11 +16,21 @@ from pathlib import Path
 from typing import Any
 
 from cluster.fake_operator import HEADERS
+from stator_node.cli import cluster_init, commands
+from stator_node.engine.system_partition.giving_birth import AlreadyBorn
 from support import blackbox
 from support.blackbox import STATOR, Server, boto3_client, free_port
 
 ZONES = ("zone-1", "zone-2", "zone-3")
 CLUSTER_ID = "cluster-of-the-test"
+
+
+def init(*flags: str) -> None:
+    """Do what `stator cluster init` does with those of a process's flags that it takes."""
+    taken = [flag for flag in flags if flag.startswith(("--seeds=", "--tls-"))]
+    settings = commands.parse(["cluster", "init", f"--cluster-id={CLUSTER_ID}", *taken])
+    with contextlib.suppress(AlreadyBorn):
+        asyncio.run(cluster_init.initialize(settings))
 
 
 class Process(Server):
@@ -74,6 +86,7 @@ class Pods:
         self.nodes: dict[str, Process] = {}
         self.environment: dict[str, str] = {}  # of those that are started from now on
         self.options: tuple[str, ...] = ()  # likewise
+        self.needs_birth = True  # The first start of a supervisor then gives it.
         self._others: list[Process] = []
 
     @property
@@ -102,10 +115,16 @@ class Pods:
         """The file by which a person keeps the node of a zone out."""
         return self._folder / f"{zone}-fence"
 
+    @property
+    def node_seeds(self) -> str:
+        """Only the present addresses, because a birth waits for all."""
+        return "--seeds=" + ",".join(f"{self._address}:{port}" for port in self.ports.values())
+
     def start_supervisor(self, *more: str, awaited: str = "/ready") -> Process:
-        # It would wait for those at addresses where nobody answers yet.
-        seeds = "--seeds=" + ",".join(f"{self._address}:{port}" for port in self.ports.values())
-        words = ("supervisor", f"--folder={self._folder / 'steering'}", seeds, *more)
+        if self.needs_birth and len(self.nodes) == len(ZONES):
+            init(self.node_seeds, *self.options)
+            self.needs_birth = False
+        words = ("supervisor", f"--folder={self._folder / 'steering'}", self.node_seeds, *more)
         ports = (f"--port={self._supervisor_port}", f"--operator-port={self.operator_port}")
         words += (*ports, f"--cluster-id={CLUSTER_ID}")
         self.supervisor = self._process("supervisor", *words, awaited=awaited)
@@ -113,8 +132,7 @@ class Pods:
 
     def start_standby(self) -> Process:
         """Start a further supervisor, which stands by while the first leads."""
-        seeds = "--seeds=" + ",".join(f"{self._address}:{port}" for port in self.ports.values())
-        words = ("supervisor", f"--folder={self._folder / 'standby'}", seeds, "--port=0")
+        words = ("supervisor", f"--folder={self._folder / 'standby'}", self.node_seeds, "--port=0")
         return self._process("standby", *words, f"--cluster-id={CLUSTER_ID}")
 
     def pool(self) -> Any:

@@ -20,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from botocore.exceptions import ClientError
 
 from cluster.fake_operator import HEADERS
-from cluster.separate import CLUSTER_ID, ZONES, Process
+from cluster.separate import CLUSTER_ID, ZONES, Process, init
 from cluster.zones import LAG_MAX, cluster_settings
 from stator_core.engine.throttling.refusals import ON_DEMAND_INDEX
 from stator_node.cli import cluster as cluster_command
@@ -224,7 +224,10 @@ class ZonedPool:
     def start(self, pods=None):
         """Those that do not run, all at once."""
         starting = [each for each in pods or self.pods if each.process is None]
+        is_new = not any(node.data.exists() for node in self.nodes.values())
         together(Pod.start, starting)
+        if is_new and all(node.runs and not node.is_released for node in self.nodes.values()):
+            init(*self.nodes[ZONES[0]].options)
         for each in starting:
             if each in self.gateways.values():
                 each.wait_until_ready()

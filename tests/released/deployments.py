@@ -241,6 +241,7 @@ class Pool(Replicated):
 
     def start(self, release, *options):
         self.pods.environment = self.environment(release)
+        self.pods.needs_birth = release is None and not self.node_folder(ZONES[0]).exists()
         for zone in ZONES:
             keys = [each for each in options if each.startswith("--encryption-key=")]
             self.pods.start_node(zone, *keys, awaited="/started")

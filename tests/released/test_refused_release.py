@@ -26,7 +26,7 @@ def pods(tmp_path):
 
 @pytest.mark.long
 def test_both_sides_log_the_remedy_once_and_it_works(pods):
-    pods.environment = releases.environment(releases.SIXTH)
+    pods.environment, pods.needs_birth = releases.environment(releases.SIXTH), False
     old_node, *_ = [pods.start_node(zone, awaited="/started") for zone in ZONES]
     pods.start_supervisor()
     client = client_of(pods.start_gateway())

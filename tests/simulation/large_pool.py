@@ -27,6 +27,7 @@ from stator_core.engine.partitions.descriptor import new_partition
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import Configuration
+from stator_core.engine.system_partition.records import first_state
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
@@ -35,8 +36,11 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.log_store import ReplicaRecord, first_records
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.storage_node import node as storage_node
+from stator_node.engine.storage_node.requests.birth_requests import incarnation_operation
 from stator_node.engine.supervisor.election import Election, Surroundings
+from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
@@ -47,6 +51,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.settings import GatewaySettings, SupervisorSettings
+from support.small_cluster import INCARNATION
 from support.virtual_hosts import ExecutorSyncs
 
 ZONES = ("z1", "z2", "z3")
@@ -232,18 +237,23 @@ class LargePool:
     def _store_partitions(self, placement: Placement) -> None:
         numbered = enumerate(placement, 1)
         self._first_leaders = {pod.name: [] for pod in self.pods}
+        for pod in self.pods:
+            pod.disk.write([incarnation_operation(INCARNATION)], sync=True)
+        system = first_state(tuple(pod.name for pod in self.pods[:3]))
+        self._store_replicas(system)
         for table in self.tables:
             for held in even_ranges(self.size.partitions_each):
                 number, names = next(numbered)
-                pods = [self.world.nodes[name] for name in names]
                 descriptor = new_partition(number, table.name, table.identifier, held, names)
-                state = begun(PartitionState(descriptor, table), 0)
-                self._first_leaders[names[0]].append(number)
-                for pod, member in zip(pods, descriptor.replicas, strict=True):
-                    record = ReplicaRecord(
-                        member.replica_id, state, first_configuration(descriptor)
-                    )
-                    pod.disk.write(first_records(number, record), sync=True)
+                self._store_replicas(begun(PartitionState(descriptor, table), 0))
+
+    def _store_replicas(self, state: PartitionState) -> None:
+        descriptor = state.descriptor
+        self._first_leaders[descriptor.replicas[0].node_id].append(descriptor.partition_id)
+        for member in descriptor.replicas:
+            record = ReplicaRecord(member.replica_id, state, first_configuration(descriptor))
+            operations = first_records(descriptor.partition_id, record)
+            self.world.nodes[member.node_id].disk.write(operations, sync=True)
 
     def _start_gateway(self, number: int) -> str:
         boot = self._booting(self._serve)
@@ -288,16 +298,20 @@ class LargePool:
         return product
 
     async def _supervise(self, node) -> None:
-        """As `processes/supervisor.py`. The first one takes the tables from the pods."""
+        """As `processes/supervisor.py`. The first one records the tables that the pods hold."""
         node.loop.run_in_executor = partial(self.world.in_thread, node.loop)
         clock, chance = node.clock, self.world.random
         links = SupervisorLinks(self._hello(node, "gateway"), clock, chance.random)
         view = ClusterView(links, clock, "")
         pods = self._look_for(self._first_leaders, links, view.met)
         node.loop.create_task(pods.run())
-        around = Surroundings(Configuration().dead_node_seconds, unanswered=lambda: pods.unanswered)
+        around = Surroundings()
         calls = PartitionCalls(view, clock, chance.random)
         leadership = await Election(node.disk, calls, self._pool_key, around).lead()
+        if not Catalog.is_begun(leadership.store):
+            record = SupervisorRecord(self.size.tables * self.size.partitions_each + 1)
+            operations = Catalog.begun(self.tables, (), self.size.tables + 1)
+            leadership.store.write([*operations, record.operation()], sync=True)
         settings = SupervisorSettings(Path(), table_delay_seconds=0.0, **COMMON)
         # The pods' partitions stay as they are, though they are empty.
         parts = settings, Features(settings), leadership, view, Configuration(merges=False), clock

@@ -3,8 +3,8 @@
 The pods are the product's `Node`s over memory stores; the gateway is a `ClusterRouter`.
 Elections are faster than in production, and all share the loop's clock. For faults of disks, clocks
 and networks there is the simulator; this is for what the modules promise when nothing is broken but
-a pod at a time. The record stays in the supervisor's own store, as before it has moved: for the
-system partition there is `simulation/control/control_world.py`.
+a pod at a time. The pool has a birth, and its supervisor is elected and keeps its records in the
+system partition. Supervisors that compete are in `simulation/control/control_world.py`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
@@ -20,6 +19,8 @@ from typing import Any
 import orjson
 
 from stator_core.engine.placement.types import Configuration
+from stator_core.engine.system_partition.birth import Birth, new_incarnation
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.format_level import NEWEST
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.raft.settings import Settings
@@ -31,16 +32,19 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.storage_node.node import Node
-from stator_node.engine.supervisor import old_record
+from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
-from stator_node.engine.system_partition.leadership import Leadership
+from stator_node.engine.system_partition import giving_birth
+from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.system_partition.folder_copy import records_in
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Address, Answer, Links
+from stator_node.engine.transport.links import Address, Answer
 from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
@@ -61,6 +65,8 @@ QUIET = replace(FAST, quiesce_after=2 * FAST.election_timeout)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
 CALLER = Caller("key", "111122223333", "us-east-1", "localhost:8000")
 CLUSTER = "cluster-of-the-test"
+INCARNATION = new_incarnation(1_800_000_000.0, "0" * 16)
+OF_TABLES = b"\0\0\0\1", b"\xff"  # the stored keys of items, without the system partition's
 LOOK_SECONDS = 0.02
 TTL_ROUND_SECONDS = 0.2
 PATIENCE_SECONDS = 20.0
@@ -126,8 +132,19 @@ class Pod:
 
     @property
     def partitions(self) -> dict[int, HostedReplica]:
+        """Its replicas of tables and indexes at this moment, without the system partition's."""
         assert self.node is not None
-        return self.node.host.partitions
+        held = self.node.host.partitions
+        return {number: held[number] for number in held if number != SYSTEM_PARTITION}
+
+
+async def give_birth(view: ClusterView, pods: list[Pod]) -> None:
+    """Make a pool of these pods, which the view has joined."""
+    while len(view.fresh()) < len(pods):
+        await asyncio.sleep(0.002)
+        await view.poll()
+    node_ids = tuple(pod.node_id for pod in reversed(pods))[:3]  # So tables begin on the first.
+    await giving_birth.give(view, Birth(INCARNATION, node_ids))
 
 
 class SmallCluster:
@@ -149,29 +166,38 @@ class SmallCluster:
         self.pods = [
             Pod(f"n{number}", f"z{number % 3}", self.clock, **given) for number in range(nodes)
         ]
-        self.store = MemoryItemStore()
-        self.catalog = Catalog(self.store)
+        self.folder = MemoryItemStore()  # the supervisor's copy of the control store
 
     async def __aenter__(self) -> SmallCluster:
         clock = self.clock
         for pod in self.pods:
             await pod.start()
         hello = Hello(CLUSTER, "gateway", "gateway", "z0")
-        self.links = Links(hello, clock, random.Random(1).random)
+        self.links = SupervisorLinks(hello, clock, random.Random(1).random)
         self.links.compression = self.pods[0].compression and LinkCompression()
         self.view = ClusterView(self.links, clock, "z0")
         for pod in self.pods:
             self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
         self.partition_calls = PartitionCalls(self.view, clock, random.Random(2).random)
-        self._put_together(clock)
+        await give_birth(self.view, self.pods)
+        await self._lead()
         await self.until(lambda: all(self.links.is_up(pod.node_id) for pod in self.pods))
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
         return self
 
+    async def _lead(self) -> None:
+        running = lambda node_id: any(pod.node_id == node_id for pod in self.pods)
+        around = Surroundings(is_alone=True, has_started=running)
+        election = Election(self.folder, self.partition_calls, PoolKey(), around)
+        self.leadership = await asyncio.wait_for(election.lead(), PATIENCE_SECONDS)
+        self.store = self.leadership.store
+        self.catalog = Catalog(self.store)
+        self._put_together(self.clock)
+
     def _put_together(self, clock: LoopClock) -> None:
         """The supervisor, and what a gateway has of it."""
         parts = self.catalog, self.view, clock, CONFIGURATION
-        self.supervisor = Supervisor(Leadership(self.store), *parts)
+        self.supervisor = Supervisor(self.leadership, *parts)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
         partitions = ClusterPartitions(self.view, describe, clock)
         self.archive_manager = ArchiveManager(
@@ -208,36 +234,18 @@ class SmallCluster:
     async def begin_supervisor_anew(self) -> None:
         """Another supervisor, on the record of the one before."""
         await self._end_supervisor()
-        self.catalog = Catalog(self.store)
-        self._put_together(self.clock)
+        await self.leadership.stop()
+        await self._lead()
         self.tables.resume()
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
 
     async def lose_record(self) -> None:
-        """The supervisor ends, and another begins with an empty store."""
+        """Another supervisor, on a control store that has lost the records of all features."""
         await self._end_supervisor()
-        for pod in self.pods:
-            self.links.disconnect(pod.node_id)
-        clock = self.clock
-        self.store = MemoryItemStore()
-        self.view = ClusterView(self.links, clock, "z0")
-        for pod in self.pods:
-            if pod.node is not None:
-                self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
-        lost_seconds, began = CONFIGURATION.dead_node_seconds, clock.monotonic()
-        while not old_record.is_there(self.store):
-            waited = clock.monotonic() - began
-            assert waited < PATIENCE_SECONDS
-            await self.view.poll()
-            self.view.meet_listed()
-            with suppress(old_record.NotYet):
-                await old_record.rebuild(self.store, self.view, waited, lost_seconds, 0)
-            await asyncio.sleep(LOOK_SECONDS)
-        self.catalog = Catalog(self.store)
-        self.partition_calls = PartitionCalls(self.view, clock, random.Random(2).random)
-        self._put_together(clock)
-        self.tables.resume()
-        self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
+        kept = b"table/", b"deleted/", b"identifiers", b"supervisor"
+        lost = [name for name, _ in records_in(self.folder) if not name.startswith(kept)]
+        self.store.write([("meta", name, None) for name in lost], sync=True)
+        await self.begin_supervisor_anew()
 
     async def _end_supervisor(self) -> None:
         self.supervising.cancel()
@@ -248,6 +256,8 @@ class SmallCluster:
 
     async def __aexit__(self, *_: object) -> None:
         await self._end_supervisor()
+        self.store.close()
+        await self.leadership.stop()
         self.links.close()
         for pod in self.pods:
             if pod.node is not None:
@@ -306,6 +316,13 @@ class SmallCluster:
         await self.until(lambda: self.has_leader(child_id))
         identifier = self.view.tables["Music"].identifier
         await self.until(lambda: len(self.view.partitions_of(identifier, 0, HASH_SPACE)) == 2)
+
+    def lose_tables(self) -> None:
+        """No replica of a table answers any more, as if it lay on other pods that are lost."""
+        for pod in self.pods:
+            for partition_id, hosted in pod.partitions.items():
+                pod.node.host.drop(partition_id)
+                hosted.end()
 
     def leader(self, partition_id: int = 1) -> Pod:
         """The pod that leads a partition now; fails where nobody does."""

@@ -28,7 +28,7 @@ from stator_node.cli.deleted_tables.arguments import (
 from stator_node.cli.local_regions import arguments_of_regions
 from stator_node.cli.log_level.arguments import LOG_LEVEL_PURPOSE, add_log_level
 from stator_node.cli.server_flags import ENDPOINT_HELP, default_endpoint
-from stator_node.cli.settings import ClusterSettings, VerifySettings
+from stator_node.cli.settings import ClusterSettings, InitSettings, VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage import arguments as usage
@@ -377,12 +377,25 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
         action.add_argument(
             "--output", choices=("table", "json"), default="table", help="the output format (table)"
         )
+    _add_init(actions.add_parser("init", help="create a pool on empty storage nodes, once"))
+
+
+def _add_init(parser: argparse.ArgumentParser) -> None:
+    options.add_cluster_id(parser)
+    options.add_seeds(parser, required=True)
+    options.add_tls(parser, "")
+    parser.add_argument(
+        "--output", choices=("table", "json"), default="table", help="the output format (table)"
+    )
 
 
 def cluster_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
-) -> ClusterSettings:
+) -> ClusterSettings | InitSettings:
     """A cluster in ./data comes before the environment's endpoint."""
+    if parsed.action == "init":
+        tls = options.tls_of(parser, parsed)
+        return InitSettings(parsed.cluster_id, parsed.seeds, tls, parsed.output)
     if parsed.action not in BY_ENDPOINT:
         if parsed.endpoint_url is not None:
             parser.error(_without_endpoint(parsed.action))

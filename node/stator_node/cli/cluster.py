@@ -18,14 +18,14 @@ import orjson
 
 from stator_core.format_level import summary
 from stator_core.problems import PartProblem
-from stator_node.cli import cluster_by_endpoint
+from stator_node.cli import cluster_by_endpoint, cluster_init
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.checks.actions import checks_listing
 from stator_node.cli.deleted_tables.listing import answer_text
 from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused
 from stator_node.cli.log_level.actions import levels_listing
 from stator_node.cli.quorum_recovery import dialogue
-from stator_node.cli.settings import ClusterSettings
+from stator_node.cli.settings import ClusterSettings, InitSettings
 from stator_node.cli.supervisor_link import ANSWER_SECONDS_MAX, NotDone, request
 from stator_node.cli.upgrade.actions import finalized
 from stator_node.cli.usage.listing import callers_listing, hot_listing
@@ -36,8 +36,10 @@ from stator_node.printing import aligned, duration, size
 from stator_node.processes.cluster_file import ClusterFileRefused
 
 
-def run(settings: ClusterSettings) -> int:
+def run(settings: ClusterSettings | InitSettings) -> int:
     """Ask, print, and say how it went by the exit code."""
+    if isinstance(settings, InitSettings):
+        return cluster_init.run(settings)
     logging.disable(logging.ERROR)  # What a link says of its trying is not for this person.
     try:
         answer = ask(settings)

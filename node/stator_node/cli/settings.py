@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from stator_node.features.encryption.flags import KeySettings
+
+if TYPE_CHECKING:
+    from stator_node.engine.transport.tls_files import TlsFiles
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +28,16 @@ class DrainSettings:
     """Which pod `stator drain` asks: the one of this port."""
 
     health_port: int
+
+
+@dataclass(frozen=True, slots=True)
+class InitSettings:
+    """Which storage nodes `stator cluster init` makes a pool of."""
+
+    cluster_id: str
+    seeds: tuple[tuple[str, int], ...]
+    tls: TlsFiles | None
+    output: str
 
 
 @dataclass(frozen=True, slots=True)

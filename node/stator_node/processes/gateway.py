@@ -34,7 +34,7 @@ from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.links import Links
-from stator_node.engine.transport.seeds import Seeds
+from stator_node.engine.transport.seeds import SUPERSEDED, Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.engine.usage.deltas import Sources
@@ -45,7 +45,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.serving import serving
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.gateway import ControlLink, GatewayRole
-from stator_node.roles.role import cannot_start
+from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import GatewaySettings
 
 # So long a gateway waits for the cluster's time before it listens. Then it answers by its own.
@@ -105,7 +105,7 @@ async def _serve(settings: GatewaySettings) -> int:
         return replace(view.statistics(table), encryption=status.of_nodes(view.nodes.values()))
 
     reading = TableReading(partial(ShownTables, view), shown, clock, settings.account)
-    remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)
+    remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )
@@ -116,7 +116,7 @@ async def _serve(settings: GatewaySettings) -> int:
     _poll_for_unknown_tables(role, view)
     router = partial(cluster_router, features, partition_calls, view, clock)
     seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)
-    pods = seeds(settings.seeds, joined=view.met)
+    pods = seeds(settings.seeds, joined=view.met, takes_latest=True)
     supervisor = seeds(
         settings.supervisor,
         joined=remote.joined,
@@ -138,16 +138,18 @@ async def _serve(settings: GatewaySettings) -> int:
             await asyncio.wait_for(clock.until_known(), TIME_SECONDS_MAX)
         async with serving(role, features, router) as servers:
             await pods.look()  # A pod that has not been met may know of tables that no other does.
-            await view.first_reports(lambda: not stopped.is_set())
+            await view.first_reports(lambda: not (stopped.is_set() or pods.superseded.is_set()))
             for ready in role.ready:
                 await ready()
             health.serves(process.nothing_to_hand_over, role.families)
             servers.say_ready(f"cluster {settings.cluster_id}")
-            await stopped.wait()
+            await process.first_of(stopped.wait(), pods.superseded.wait())
             health.ends()
     finally:
         for task in background:
             task.cancel()
         links.close()
         await health_server.stop()
+    if pods.superseded.is_set():
+        raise CannotStart(SUPERSEDED)
     return 0

@@ -35,13 +35,14 @@ from stator_node.engine.storage.housekeeping.housekeeper import Housekeeper
 from stator_node.engine.storage.memory_budget import allowance
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.stored_level import StoredLevel
+from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.membership import Membership
-from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.supervisor.pool_problems import pool_problems
+from stator_node.engine.system_partition import giving_birth
 from stator_node.engine.system_partition.epochs import SupervisorLinks
-from stator_node.engine.system_partition.leadership import Leadership
+from stator_node.engine.system_partition.leadership import Leadership, NotYet
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
@@ -50,6 +51,7 @@ from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_con
 from stator_node.features.encryption.flags import keys_of
 from stator_node.features.operator_api.pool_facts import pool_facts
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
+from stator_node.migrations.supervisor_folder import Move
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, Place
@@ -99,7 +101,7 @@ async def _serve(settings: LocalSettings, lasting: reopening.Lasting) -> int:
         housekeeping = periodic.start(Housekeeper(below).run)
         try:
             return await _Zones(settings, features, folder, clock, lasting).run(store)
-        except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
+        except (TlsRefused, PoolKeyRefused, FolderRefused) as error:
             raise CannotStart(str(error)) from error
         except (Damaged, LogDamaged, StorageDamaged, ValueError) as error:
             raise CannotStart(damaged_files.of_control_store(error, folder)) from error
@@ -295,17 +297,37 @@ class _Zones:
     async def _lead(self, store: DiskStore, pool_key: PoolKey) -> Leadership:
         """Take the lead and wait for the nodes' reports, without which no table is known."""
         view, clock = self._view, self._clock
+        calls = PartitionCalls(view, clock, view.links.chance)
+        move = Move(store, calls, pool_key, lambda: 0)
+
+        async def prepare() -> None:
+            await move.finish()
+            if not view.links.hello.incarnation.name:
+                await self._give_birth(store)
+
         context = Surroundings(
-            CONFIGURATION.dead_node_seconds,
             is_alone=True,
+            prepare=prepare,
             has_started=lambda node_id: node_id in self._node_ids.values(),
         )
-        calls = PartitionCalls(view, clock, view.links.chance)
         election = Election(store, calls, pool_key, context)
         leadership, begun = await election.lead(), clock.monotonic()
         await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
         await clock.until_known()
         return leadership
+
+    async def _give_birth(self, store: DiskStore) -> None:
+        """Give the birth once all three nodes are known to be empty. Raises NotYet, CannotStart."""
+        try:
+            birth = giving_birth.new_birth(self._view, unanswered=0)
+            if supervisor_record.read(store) is not None:
+                raise CannotStart(
+                    f"{self._folder.path} is a copy of a control store that the storage nodes do"
+                    " not hold. Put their directories back, or delete it to begin with no tables"
+                )
+            await giving_birth.give(self._view, birth)
+        except giving_birth.BirthRefused as why:
+            raise NotYet(str(why)) from None
 
     async def _serve_clients(self, leadership: Leadership) -> int:
         """Run the control and gateway roles until the stop or a recovery. Returns the exit code."""

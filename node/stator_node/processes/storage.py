@@ -61,6 +61,7 @@ from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption
 from stator_node.health import Health
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.migrations import incarnations
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Tasks
 from stator_node.printing import announce, host_and_port
@@ -157,6 +158,7 @@ async def _serve_folder(
         queued = QueuedStore(rocks)
         unwatched = encryption.over(queued)
         store = WatchedItemStore(unwatched)
+        incarnations.migrate(store, settings.cluster_id)
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
@@ -272,6 +274,7 @@ async def _check_with_peers(settings: NodeSettings, identity: NodeIdentity) -> N
     def met(found: Hello, address: Address) -> None:
         if found.sender_id == identity.node_id:
             twins.append(address)
+        asking.excluded.add(found.excluded)  # No two pools have a node's id in common.
 
     asking = Hello(settings.cluster_id, process.process_name("starting"), "gateway", settings.zone)
     tls = for_connecting(settings.tls)

@@ -3,7 +3,7 @@
 It finds the storage pods by name and stands by until it is elected (`supervisor/election.py`). Only
 then it listens, and prints `Stator supervisor is ready on HOST:PORT`. If another takes its place,
 or it resigns (`supervisor/fitness.py`), it stands by again. While none leads, items are read and
-written all the same.
+written all the same. It creates no pool, and waits for one to be born (docs/design/birth.md).
 """
 
 from __future__ import annotations
@@ -30,21 +30,23 @@ from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.disk_watch import DiskWatch, FileProbe
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.fitness import Fitness
-from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.incarnation import Incarnation
 from stator_node.engine.transport.link_cuts import LinkCuts
-from stator_node.engine.transport.seeds import Seeds
+from stator_node.engine.transport.seeds import SUPERSEDED, Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.features.encryption.flags import keys_of
 from stator_node.features.log_level.rounds import follow_rounds
+from stator_node.features.operator_api.birth import OperatorBirth
 from stator_node.health import Health
 from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
+from stator_node.migrations.supervisor_folder import Move
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, Place
@@ -90,7 +92,7 @@ async def _serve(settings: SupervisorSettings) -> int:
             return 0
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
         raise CannotStart(damaged_files.of_control_store(error, folder)) from error
-    except (FolderRefused, TlsRefused, PoolKeyRefused, RecordRefused) as error:
+    except (FolderRefused, TlsRefused, PoolKeyRefused) as error:
         raise CannotStart(str(error)) from error
     finally:
         folder.close()
@@ -116,6 +118,7 @@ class _Supervising:
         self._health = health
         self._pool_key = PoolKey(settings.pool_key)
         self._stopped = asyncio.Event()
+        self._incarnation = Incarnation()
         self._clock = AgreedClock(machine.clock())
         self._loop = asyncio.get_running_loop()
         self._damage: StorageDamaged | None = None
@@ -152,25 +155,34 @@ class _Supervising:
         settings, clock, chance = self._settings, self._clock, machine.chance()
         of_folder, is_first = f"-{self._folder.folder_id[:8]}", not self._has_led
         name = f"{process.process_name('supervisor')}-{machine.new_uuid().hex[:4]}{of_folder}"
-        hello = Hello(settings.cluster_id, name, "gateway", "")
+        hello = Hello(settings.cluster_id, name, "gateway", "", incarnation=self._incarnation)
         links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
         links.too_large.problems = self._health.problems
         view = ClusterView(links, clock, "", self._health.problems)
         follow_rounds(view)
-        pods = Seeds(settings.seeds, hello, view.met, links.is_direct, lambda: links.tls)
+        pods = Seeds(
+            settings.seeds, hello, view.met, links.is_direct, lambda: links.tls, takes_latest=True
+        )
+        calls = PartitionCalls(view, clock, chance.random)
+        move = Move(self._store, calls, self._pool_key, lambda: pods.unanswered)
+        birth = OperatorBirth(settings, view, lambda: pods.unanswered)
+
+        async def prepare() -> None:
+            await move.finish()
+            await birth.listen_while_unborn()
+
         around = Surroundings(
-            placement_of(settings).dead_node_seconds,
-            unanswered=lambda: pods.unanswered,
             is_dead=lambda leader: is_first and leader.endswith(of_folder),  # We hold its lock.
+            prepare=prepare,
             on_standby=self._on_standby,
             fitness=self._fitness,
         )
-        calls = PartitionCalls(view, clock, chance.random)
         self._load_code(view)
         election = Election(self._store, calls, self._pool_key, around)
         looking, renewals = periodic.start(pods.run), renewing(settings.tls, links)
         watching = periodic.start(LinkCuts(links, view.problems).run)
         following = clock.follow(view, view.problems)
+        yielding = asyncio.create_task(self._stop_when(pods.superseded))
         try:
             leadership = await process.unless(self._stopped, election.lead())
             for task in renewals:
@@ -181,7 +193,15 @@ class _Supervising:
             looking.cancel()
             watching.cancel()
             following.cancel()
+            yielding.cancel()
+            await birth.stop()
             links.close()
+        if pods.superseded.is_set():
+            raise CannotStart(SUPERSEDED)
+
+    async def _stop_when(self, event: asyncio.Event) -> None:
+        await event.wait()
+        self._stopped.set()
 
     def _load_code(self, view: ClusterView) -> None:
         """Make a role that never starts. Its imports would else stall a new leader for seconds."""

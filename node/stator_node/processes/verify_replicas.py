@@ -14,6 +14,7 @@ from stator_core.model.formats import item_format, log_format
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.members import MEMBERS_KEY
 from stator_node.engine.storage.log_store import LogStore, read_replica, stored_partitions
+from stator_node.engine.storage_node.requests.birth_requests import INCARNATION_KEY
 from stator_node.engine.storage_node.requests.epoch_requests import SUPERVISORS_KEY
 from stator_node.engine.storage_node.volume_watch import VOLUME_KEY
 from stator_node.engine.supervisor.record import RECORD_KEY
@@ -28,6 +29,7 @@ def check_records(store: ItemStore, damage: Say, note: Say) -> None:
     for key, name in (
         (MEMBERS_KEY, "the list of nodes"),
         (RECORD_KEY, "the supervisor's record"),
+        (INCARNATION_KEY, "the incarnation"),
         (SUPERVISORS_KEY, "the epoch of the supervisor"),
         (VOLUME_KEY, "the history of the volume"),
     ):

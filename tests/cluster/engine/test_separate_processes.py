@@ -270,7 +270,7 @@ def written(client: object, key: str) -> bool | None:
 
 def test_a_gateway_that_has_found_nobody_is_not_ready(pods: Pods, monkeypatch) -> None:
     supervisor = pods.start_supervisor(awaited="/started")
-    assert supervisor.health("/ready") == 503  # It does not know whether the cluster is new.
+    assert supervisor.health("/ready") == 503  # It has found no pool.
 
     monkeypatch.setattr(type(supervisor), "ready_seconds", 20.0)
     with pytest.raises(Exception, match="not ready in"):

@@ -24,7 +24,8 @@ from stator_node.processes.local_zones import is_dispensable
 from stator_node.roles.control import ClusterData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import NodeSettings
-from support.small_cluster import CLUSTER, SmallCluster
+from support.engine.scripted_links import LoopClock
+from support.small_cluster import CLUSTER, Pod, SmallCluster
 from support.storage.damaged_files import flip
 from support.virtual_hosts import run
 
@@ -123,11 +124,13 @@ def test_a_node_that_ends_tells_a_peer_why(tmp_path):
     assert damage_in(refused.value) and node_id_in(tmp_path) == node_id
 
     async def story():
-        async with SmallCluster(nodes=1) as cluster:
-            seeds = (("127.0.0.1", cluster.pods[0].port),)
-            settings = NodeSettings(tmp_path, 0, CLUSTER, "z1", False, 1.0, host="", seeds=seeds)
-            await tell_peers(settings, Problem(Cause.FILE_DAMAGED, "FORMAT"))
-            return cluster.pods[0].node.requests.report()["notes"]
+        await (pod := Pod("n0", "z0", LoopClock())).start()
+        seeds = (("127.0.0.1", pod.port),)
+        settings = NodeSettings(tmp_path, 0, CLUSTER, "z1", False, 1.0, host="", seeds=seeds)
+        await tell_peers(settings, Problem(Cause.FILE_DAMAGED, "FORMAT"))
+        notes = pod.node.requests.report()["notes"]
+        await pod.kill()
+        return notes
 
     (told,) = asyncio.run(story())[node_id]
     assert (told["node_id"], told["cause"], told["detail"]) == (node_id, "FileDamaged", "FORMAT")

@@ -67,7 +67,7 @@ def test_replicas_that_have_stopped_at_different_entries_are_equal(stores, tmp_p
     lay(stores["early"][0], tmp_path / "a")
     lay(stores["late"][1], tmp_path / "b")
 
-    assert said(tmp_path, 0) == ["1 of 1 pairs of replicas are compared; equal"]
+    assert said(tmp_path, 0) == ["2 of 2 pairs of replicas are compared; equal"]
 
 
 def test_an_item_that_one_replica_lacks_is_named(stores, tmp_path):
@@ -97,7 +97,7 @@ def test_replicas_on_both_sides_of_a_split_are_not_compared(stores, tmp_path):
     note, verdict = said(tmp_path, 0)
 
     assert note.startswith("note: partition 1 of Music in a and b is not compared")
-    assert verdict == "0 of 1 pairs of replicas are compared"
+    assert verdict == "1 of 2 pairs of replicas are compared; equal"
 
 
 def test_replicas_are_not_compared_when_the_entries_between_them_are_gone(stores, tmp_path):

@@ -14,7 +14,7 @@ from stator_node.engine.storage.log_store import read_replica, replica_operation
 from stator_node.processes.verify import run
 from support import virtual_hosts
 from support.one_node import item, key, table_body
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 from support.storage.stored_folders import entries, lay
 from support.table_bodies import index
 
@@ -68,7 +68,7 @@ def test_every_folder_of_a_cluster_is_read_and_what_is_not_compared_is_said(clus
 def test_damage_of_every_kind_is_named(cluster, tmp_path):
     store = cluster.pods[0].store
     hit = {
-        "table Music, item {": entries(store, "items")[0],
+        "table Music, item {": next(it for it in entries(store, "items") if it[1] >= OF_TABLES[0]),
         "table Music, index of-a, item {": entries(store, "items")[-1],
         "a tombstone whose checksum": entries(store, "indexes")[-1],
         "table Music, time to live": entries(store, "expiries")[-1],

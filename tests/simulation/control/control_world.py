@@ -1,9 +1,8 @@
 """A pool with its control store in the simulated world: nodes, supervisors and gateways.
 
 Supervisors are elected as in `processes/supervisor.py`, and keep tables and the account. Gateways
-find the one that leads, and follow the account. A node whose name is in `released` reports nothing
-of the system partition, as one of a release does. Such a supervisor never resigns, and says nothing
-of itself.
+find the one that leads, and follow the account. As the operator would, a supervisor repeats one
+birth for as long as it meets no pool.
 """
 
 from __future__ import annotations
@@ -11,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import random
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 import orjson
@@ -19,12 +19,13 @@ from simulation.cluster_world import PLACEMENT, PORT, ClusterWorld, Shape
 from simulation.machines.world import Node
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.birth import Birth
 from stator_core.engine.system_partition.head import HEAD_KEY
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
-from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.supervisor.disk_watch import DiskWatch
@@ -33,10 +34,11 @@ from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.system_partition import giving_birth
 from stator_node.engine.system_partition.client import SystemClient
 from stator_node.engine.system_partition.epochs import SupervisorLinks
-from stator_node.engine.system_partition.folder_copy import STATE_KEY
-from stator_node.engine.system_partition.leadership import Leadership
+from stator_node.engine.system_partition.folder_copy import COPY_OF_KEY
+from stator_node.engine.system_partition.leadership import Leadership, NotYet
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import TableLifecycle
@@ -50,10 +52,10 @@ from stator_node.features.access.accounts.replica_account import ReplicaAccount
 from stator_node.interfaces import Caller, StorageFailed
 from stator_node.pending import Tasks
 from stator_node.problems import Problems
+from support.small_cluster import INCARNATION
 
 ACCOUNT = "111122223333"
 CALLER = Caller("key", ACCOUNT, "us-east-1")
-LOST_SECONDS = 30.0
 
 
 @dataclass
@@ -83,11 +85,9 @@ class ControlGateway:
 class ControlWorld(ClusterWorld):
     """Supervisors s1, s2, … and gateways c1, c2, …, each in the zone of the node of its number."""
 
-    def __init__(
-        self, seed: int, shape: Shape, supervisors: int = 2, gateways: int = 2, released=()
-    ) -> None:
+    def __init__(self, seed: int, shape: Shape, supervisors: int = 2, gateways: int = 2) -> None:
         super().__init__(seed, replace(shape, gateways=0), ())
-        self.released = set(released)
+        self.birth = Birth(INCARNATION, tuple(self.identities.values())[:3])
         self.pool_key = PoolKey()
         self.led: list[Leading] = []  # every epoch so far
         self.clients: dict[str, ControlGateway] = {}
@@ -131,7 +131,7 @@ class ControlWorld(ClusterWorld):
 
     def why_not_calm(self) -> str:
         """Empty once one leads on three equal replicas, which hold what its copy holds."""
-        if (leader := self.leader) is None or not leader.leadership.epoch:
+        if (leader := self.leader) is None:
             return "no supervisor leads on the system partition"
         if passing := [name for name, of in leader.catalog.tables.items() if of.status != "ACTIVE"]:
             return f"tables are in passing states: {passing}"
@@ -139,7 +139,7 @@ class ControlWorld(ClusterWorld):
         if len(replicas) != 3 or len({node.zone for node, _ in replicas}) != 3:
             return f"the system partition is on {[node.name for node, _ in replicas]}"
         copy = dict(leader.node.disk.cursor("meta", b"", b"\xff"))
-        del copy[STATE_KEY]
+        del copy[COPY_OF_KEY]
         for node, _ in replicas:
             if (held := self.system_records(node)) != copy:
                 names = sorted(name for name in held | copy if held.get(name) != copy.get(name))
@@ -148,8 +148,6 @@ class ControlWorld(ClusterWorld):
 
     def _watch(self, node: Node, product) -> None:
         """No number ever stands for two things, and there is one system partition."""
-        if node.name in self.released:
-            del product.requests.reported[SUPERVISORS]
         create = product.host.lifecycle.create
 
         def watched(state, done, **options):
@@ -191,16 +189,21 @@ class ControlWorld(ClusterWorld):
             pods = self._seeds(self.identities, links, view.met)
             looking = asyncio.create_task(pods.run())
             following = node.time.follow(view, view.problems)
-            around = Surroundings(LOST_SECONDS, unanswered=lambda pods=pods: pods.unanswered)
-            if node.name not in self.released:
-                around = replace(around, fitness=fitness)
             calls = PartitionCalls(view, node.time, chance.random)
+            around = Surroundings(prepare=partial(self.prepare, node, calls), fitness=fitness)
             leadership = await Election(node.disk, calls, self.pool_key, around).lead()
             links.step = lambda _: None
             await self._lead(node, leadership, view, chance)
             looking.cancel()
             following.cancel()
             links.close()
+
+    async def prepare(self, _node: Node, calls: PartitionCalls) -> None:
+        if not calls.view.links.hello.incarnation.name:
+            try:
+                await giving_birth.give(calls.view, self.birth)
+            except giving_birth.BirthRefused as why:
+                raise NotYet(str(why)) from None
 
     async def _lead(
         self, node: Node, leadership: Leadership, view: ClusterView, chance: random.Random
@@ -257,7 +260,7 @@ class ControlWorld(ClusterWorld):
         view, directory = ClusterView(links, clock, node.zone), AccountCache(clock)
         clock.follow(view, view.problems)
         reading = TableReading(view.all_tables, view.statistics, clock, ACCOUNT)
-        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)
+        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
         client = SystemClient(PartitionCalls(view, clock, chance.random))
         replicas = ReplicaAccount(client, self.pool_key, ACCOUNT)
         sync = AccountSync(directory, remote.ask, clock, ACCOUNT, replicas)

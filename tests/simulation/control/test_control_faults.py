@@ -106,15 +106,6 @@ def test_the_lead_returns_when_the_second_is_hurt_and_the_first_is_well_again():
 
 
 @pytest.mark.thorough
-def test_it_resigns_for_a_supervisor_that_says_nothing_of_itself():
-    with pool_of() as pool:
-        (other,) = set(pool.supervisors) - {pool.leader.node.name}
-        pool.released.add(other)
-        pool.world.nodes[other].down_for(0.1)
-        assert "disk" in gray.leader_is_hurt(pool, gray.full_disk)
-
-
-@pytest.mark.thorough
 @pytest.mark.parametrize("supervisors", [1, 3])
 @pytest.mark.parametrize("hurt", [gray.full_disk, gray.hanging_disk, gray.no_gateway])
 def test_supervisors_that_are_all_hurt_do_not_take_turns(hurt, supervisors):

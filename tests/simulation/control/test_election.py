@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
-import itertools
 from contextlib import contextmanager
 
 import orjson
@@ -15,15 +13,10 @@ from simulation.cluster_world import Shape
 from simulation.control.control_faults import done
 from simulation.control.control_run import write_if_let
 from simulation.control.control_world import ControlWorld
-from simulation.machines.world import SimulationFailed
-from stator_core.engine.partitions import catalog_rebuilding
-from stator_core.engine.system_partition import creation, head
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import ServiceUnavailable
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.pool_key import PoolKey
-from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
 from support.api.control_plane import table_body
@@ -54,36 +47,6 @@ def test_the_first_start_takes_under_a_second_and_ends_with_one_leader():
         assert [each.leadership.epoch for each in pool.led] == [1]
         assert pool.leader.catalog.tables["first"].identifier == 1
         assert list(pool.clients["c1"].view.tables) == ["first"]
-
-
-def first_start(seed):
-    """Each of two supervisors hears two thirds of six nodes, and they begin together."""
-    with pool_of(seed, nodes=6, gateways=0) as pool, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(catalog_rebuilding, "_why_last_copy_may_be_absent", _never)
-        chance = pool.world.random
-        for name in pool.supervisors:
-            for node in chance.sample(list(pool.identities), 2):
-                pool.world.network.clog(name, node, 1.0)
-        pool.calm_down()
-        assert all(each.leadership.epoch for each in pool.led), "one led on its empty folder"
-
-
-def _never(*_):
-    return None
-
-
-@pytest.mark.long
-def test_supervisors_that_hear_different_nodes_end_with_one_system_partition():
-    for seed in range(12):
-        first_start(seed)
-
-
-@pytest.mark.long
-def test_a_supervisor_that_overlooks_the_others_proposal_is_found_out(monkeypatch):
-    monkeypatch.setattr(creation, "is_quorum", lambda count, _: count >= 2)
-    monkeypatch.setattr(creation.Acceptor, "asked", lambda _, ballot, __: creation.Acceptor(ballot))
-    with pytest.raises(SimulationFailed, match="partition 0 is given twice"):
-        list(map(first_start, range(12)))
 
 
 @pytest.mark.long
@@ -241,153 +204,33 @@ def test_the_system_partition_is_repaired_and_drained_like_any_other():
         assert len(pool.led) == 1
 
 
-# The move of a release's record.
-
-MOVE = {
-    *(OperationCode.PROPOSE_SYSTEM, OperationCode.CREATE_PARTITION),
-    *(OperationCode.SYSTEM_CLAIM, OperationCode.SYSTEM_WRITE, OperationCode.SYSTEM_READ),
-}
-
-
-def move(fatal=None, fault=None):
-    """Upgrade the nodes one by one; `fault` strikes at that step of the move. Returns the steps.
-
-    A step is a write to the folder, a request, or its answer; to several nodes, the first of them.
-    """
-    parts = {"settings": FAST, "supervisors": 1, "released": NODES}
-    with pool_of(**parts) as pool, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(head, "LEASE_SECONDS", 0.0)  # One that starts again waits for no lease.
-        patch.setattr(head, "FINDING_SECONDS", 0.0)
-        patch.setattr(folder_copy, "BATCH_BYTES", 500)  # So that it takes several writes.
-        nodes, steps = pool.world.nodes, []
-        for name in ("one", "two"):
-            done(pool, "CreateTable", **table_body(TableName=name))
-            done(pool, "iam:CreateUser", UserName=name)
-        assert pool.leader.leadership.epoch == 0
-
-        def step(what):
-            if len(steps) == fatal:
-                fault(pool)
-            steps.append(what)
-
-        def is_moving():
-            return not pool.released and not any(each.leadership.epoch for each in pool.led)
-
-        def at_request(_node, what):
-            if is_moving() and what[0] in MOVE and steps[-1:] != [what]:
-                step(what)
-
-        def at_write(actor, what, *details):
-            record(actor, what, *details)
-            if is_moving() and steps and (actor, what) == ("s1", "disk write"):
-                pool.world.at(pool.world.now, step, what)
-
-        record, pool.world.record, pool.on_step = pool.world.record, at_write, at_request
-        for name in NODES:
-            assert not pool.system_replicas()
-            pool.released.remove(name)
-            nodes[name].down_for(0.05)
-            pool.run(0.1)
-        pool.calm_down()
-        # It has loaded all this from the system partition.
-        assert sorted(pool.leader.catalog.tables) == ["one", "two"]
-        assert pool.leader.catalog.next_identifier == 3
-        assert len(list(pool.leader.account.account.users.values())) == 2
-        return steps
-
-
-def kill_the_supervisor(pool):
-    pool.world.at(pool.world.now, pool.world.nodes["s1"].down_for, 0.05)
+def kill_the_supervisors(pool):
+    for name in pool.supervisors:
+        pool.world.at(pool.world.now, pool.world.nodes[name].down_for, 0.05)
 
 
 def cut_all_power(pool):
-    for name in ("s1", *NODES):
+    for name in (*pool.supervisors, *NODES):
         node = pool.world.nodes[name]
         pool.world.at(pool.world.now, lambda node=node: node.down_for(0.05, power=True))
 
 
-def kill_a_node(pool):
-    pool.world.at(pool.world.now, pool.world.nodes["n1"].down_for, 2.0)
-
-
-FAULTS = (kill_the_supervisor, cut_all_power, kill_a_node)
-
-
-@pytest.mark.thorough
 @pytest.mark.long
-def test_the_move_is_whole_with_a_kill_at_every_step(request):
-    steps = move()
-    assert {what[0] for what in steps if what != "disk write"} == MOVE
-    assert steps.count((OperationCode.SYSTEM_WRITE, "answered")) > 2
-    is_thorough = request.config.getoption("--every-crash", False)
-    for number, turn in zip(range(len(steps)), itertools.cycle(FAULTS[:2] + FAULTS[1::-1])):
-        for fault in FAULTS if is_thorough else (turn,):
-            print(number, steps[number], fault.__name__)
-            move(number, fault)
+@pytest.mark.parametrize("fault", [kill_the_supervisors, cut_all_power])
+@pytest.mark.parametrize("fatal", range(6))
+def test_a_birth_is_finished_after_a_kill_at_any_of_its_steps(fatal, fault):
+    with pool_of(settings=FAST, supervisors=1, gateways=0) as pool:
+        steps = []
 
-
-@pytest.mark.long
-def test_an_empty_supervisor_waits_for_the_one_that_began_to_move_its_record():
-    with pool_of(released=NODES) as pool:
-        nodes = pool.world.nodes
-        nodes["s2"].kill()
-        done(pool, "iam:CreateUser", UserName="kept")
-
-        def step(node, what):
-            if what == (OperationCode.SYSTEM_CLAIM, "answered"):
-                pool.world.at(pool.world.now, node.cut_power)
+        def step(_node, what):
+            if what[0] is OperationCode.BIRTH:
+                steps.append(what)
+                if len(steps) == fatal + 1:
+                    fault(pool)
 
         pool.on_step = step
-        pool.released.clear()
-        for name in NODES:
-            nodes[name].down_for(0.05)
-        assert pool.run(10.0, until=lambda: not nodes["s1"].running)
-        pool.on_step = lambda *_: None
-        nodes["s2"].start()
-        pool.run(15.0)
-        assert pool.leader is None
-        assert {of.partition_id for _, of in pool.hosted()} == {SYSTEM_PARTITION}
-        nodes["s1"].start()
-        assert done(pool, "iam:GetUser", UserName="kept")
-
-
-@pytest.mark.long
-def test_an_empty_supervisor_waits_for_one_that_it_has_seen_serve_from_its_folder():
-    with pool_of(released=NODES) as pool:
-        nodes = pool.world.nodes
-        nodes["s2"].kill()
-        done(pool, "iam:CreateUser", UserName="kept")
-        nodes["s1"].kill()
-        pool.released.clear()
-        for name in NODES:
-            nodes[name].down_for(0.05)
-
-        async def steer_as_a_release(gateway):
-            for _ in range(32):
-                gateway.view.links.request("n1.1", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0)
-                await asyncio.sleep(0.25)
-
-        pool.world.after(4.0, nodes["s2"].start)
-        for _ in range(2):
-            pool.do("c1", steer_as_a_release)
-        pool.run(12.0)
-        assert not pool.system_replicas()
-        nodes["s1"].start()
-        assert done(pool, "iam:GetUser", UserName="kept")
-
-
-@pytest.mark.long
-def test_a_new_pool_does_not_wait_for_a_pod_that_has_said_that_it_is_new():
-    with pool_of(gateways=0) as pool:
-        nodes = pool.world.nodes
-        nodes["n3"].kill()
-        pool.run(5.0)
-        pool.lose_volume("n1")
-        pool.run(5.0)
-        assert pool.leader is None
-        nodes["n3"].start()
-
-        assert pool.run(15.0, until=lambda: pool.leader is not None)
+        pool.calm_down()
+        assert len(steps) > fatal
 
 
 @pytest.mark.long

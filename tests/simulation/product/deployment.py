@@ -6,6 +6,7 @@ because the product demands TLS for any other.
 
 import asyncio
 import contextlib
+import importlib.util
 import shutil
 import signal
 from collections import Counter
@@ -20,7 +21,6 @@ from simulation.product.real_reads import RealReads
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node import machine
 from stator_node.cli import commands
-from stator_node.engine.supervisor.old_record import ORPHANED
 from stator_node.interfaces import StorageFailed
 from stator_node.processes import gateway, local, storage, supervisor
 from stator_node.roles.role import CannotStart
@@ -129,10 +129,6 @@ class Process:
         except Exception as error:  # noqa: BLE001  # No process may end with a traceback.
             failure, self.may_end = error, False
         if not life.dead:
-            has_lost_quorum = any(it.pool is self.region for it in self._run.recoveries)
-            if has_lost_quorum and ORPHANED in str(failure):
-                self.lose_disk()  # Its message asks for that: no survivor has the control store.
-                return
             if not self.may_end:
                 self._run.world.fail(self.name, "a process has ended by itself", failure)
             self.crash()
@@ -227,6 +223,23 @@ class Region:
         pool += [each for each in ("gateway", "supervisor") if f"second {each}" in features]
         for command in pool if size > 1 else ["local"]:
             self.add(command)
+        # `make bench-cost` also runs commits whose pools need no birth.
+        if size > 1 and importlib.util.find_spec("stator_node.cli.cluster_init"):
+            run.start(self._give_birth())
+
+    async def _give_birth(self):
+        """Run `stator cluster init` until it says that the pool is there."""
+        from stator_node.cli.cluster_init import AlreadyBorn, BirthRefused, initialize
+
+        words = "cluster", "init", f"--cluster-id={self.label}", f"--seeds={self.label}-nodes:7000"
+        while not self.is_lost:
+            try:
+                return await initialize(commands.parse(list(words)))
+            except AlreadyBorn:
+                return None
+            except BirthRefused:
+                await asyncio.sleep(RESTART_SECONDS)
+        return None
 
     def __repr__(self):
         return self.label

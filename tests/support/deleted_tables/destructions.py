@@ -28,7 +28,6 @@ GUARDED = {
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
             *("model/tables/deleted", "table_work delete", "migrations/deleted_feeds changes"),
-            "catalog_rebuilding _described",
             "quorum_recovery/catalog _newest corrections",
         ),
     ),

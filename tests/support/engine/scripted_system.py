@@ -20,7 +20,7 @@ class ScriptedSystem:
     """A request takes effect when it is sent, and is answered ANSWER_SECONDS later."""
 
     def __init__(self, head=None):
-        self.head = head or Head(1, "first", is_whole=True)
+        self.head = head or Head(1, "first")
         self.view = SimpleNamespace(epoch=self.head.epoch)
         self.records, self.asked = {}, []
         self.is_away = self.is_free = False
@@ -46,8 +46,8 @@ class ScriptedSystem:
         self.head = self.head.claimed(supervisor, after, epoch)
         return await self._answer("claim", self.head)
 
-    async def write(self, epoch, revision, writes, *, is_whole=True):
-        after = self.head.written(epoch, revision, of_account=False, is_whole=is_whole)
+    async def write(self, epoch, revision, writes):
+        after = self.head.written(epoch, revision, of_account=False)
         if after != self.head and not self.is_away:
             self.head = after
             for _, key, value in writes:

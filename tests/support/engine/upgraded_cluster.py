@@ -5,12 +5,19 @@ import sys
 
 from stator_core.format_level import NEWEST, OLDEST
 from stator_node.engine.storage.stored_level import StoredLevel
-from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.supervisor import record
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
 from support.small_cluster import CLUSTER, QuietCluster
 
 LATER = 6
+
+
+class _AtOldestLevel(QuietCluster):
+    def _put_together(self, clock):
+        if record.read(self.store) is None:
+            record.SupervisorRecord().write(self.store)
+        super()._put_together(clock)
 
 
 def upgraded(monkeypatch, *, is_new=False):
@@ -19,11 +26,9 @@ def upgraded(monkeypatch, *, is_new=False):
             monkeypatch.setattr(module, "NEWEST", LATER)
     defaults = tuple(LATER if each is NEWEST else each for each in Hello.__init__.__defaults__)
     monkeypatch.setattr(Hello.__init__, "__defaults__", defaults)
-    cluster = QuietCluster()
+    cluster = QuietCluster() if is_new else _AtOldestLevel()
     for pod in cluster.pods:
         pod.level, pod.format_level = StoredLevel(OLDEST), LATER
-    if not is_new:
-        SupervisorRecord().write(cluster.store)
     return cluster
 
 

@@ -13,6 +13,9 @@ STAYS_SECONDS = 0.5  # What work has just made sure of is still there after `for
 IN_PACKAGE = re.compile(r"/stator_(?:node|core)/(.*)")
 
 
+OF_SYSTEM = {"items": bytes(4), "log": bytes(8)}  # how the system partition's keys begin
+
+
 class WatchedDisk(SlowReads):
     """Lies below a store in memory. In its memory is what was written or loaded since `forget`.
 
@@ -89,6 +92,8 @@ class WatchedDisk(SlowReads):
         return at > self._forgot_at or self._loop.time() - at < STAYS_SECONDS
 
     def _has(self, read):
+        if read[1].startswith(OF_SYSTEM.get(read[0], ())):
+            return True  # The system partition is read on the loop: it is small, and in use.
         return read in self._written or (read in self._keys and self._stays(self._keys[read]))
 
     def _note_get(self, *read):

@@ -1,4 +1,4 @@
-"""The system partition, which holds a cluster's control store: its records, lease and creation.
+"""The system partition, which holds a cluster's control store: its records, lease and birth.
 
 The promise: only one supervisor at a time changes the control store, even if a replaced one still
 runs and believes that it leads. It holds because:

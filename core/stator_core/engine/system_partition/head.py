@@ -27,14 +27,13 @@ class Head:
     """The leading supervisor's epoch, and the number of the last write.
 
     `revision` counts the writes of all epochs, and `account_revision` is the last that changed the
-    account. Until `is_whole`, the record of 0.1 is still being moved in, and must not be used.
+    account.
     """
 
     epoch: int = 0
     supervisor: str = ""
     revision: int = 0
     account_revision: int = 0
-    is_whole: bool = False
 
     def claimed(self, supervisor: str, after: int, epoch: int) -> Head:
         """Return the head after a claim. It fails, unchanged, if the epoch is no longer `after`."""
@@ -42,12 +41,12 @@ class Head:
             return self
         return replace(self, epoch=epoch, supervisor=supervisor)
 
-    def written(self, epoch: int, revision: int, *, of_account: bool, is_whole: bool) -> Head:
+    def written(self, epoch: int, revision: int, *, of_account: bool) -> Head:
         """Return the head after a write. It is unchanged unless this is the leader's next one."""
         if epoch != self.epoch or revision != self.revision + 1:
             return self
         account_revision = revision if of_account else self.account_revision
-        return Head(epoch, self.supervisor, revision, account_revision, self.is_whole or is_whole)
+        return Head(epoch, self.supervisor, revision, account_revision)
 
     def to_json(self) -> dict[str, Any]:
         return {"version": VERSION, **asdict(self)}

@@ -82,7 +82,8 @@ async def _coordinate(settings: RecoverSettings, plan_id: str | None) -> Json:
     view = ClusterView(links, clock, "")
     coordinator, accepts = Coordinator(view), settings.accept_empty
     try:
-        await Seeds(seeds, hello, view.met, links.is_direct, lambda: links.tls).look()
+        pods = Seeds(seeds, hello, view.met, links.is_direct, lambda: links.tls, takes_latest=True)
+        await pods.look()
         if plan_id is None:
             return await coordinator.describe(accepts_empty=accepts)
         user = settings.user or f"{os.environ.get('USER', os.getuid())}@{socket.gethostname()}"

@@ -85,7 +85,7 @@ class OperationCode(IntEnum):
     ACCOUNT = 80  # its body: `accounts/account_sync.py`
     WITH_EPOCH = 81  # its body: `system_partition/epochs.py`
     TELL_ADDRESSES = 82  # like JOIN, but removes no member
-    PROPOSE_SYSTEM = 83  # its body: `epoch_requests.py`
+    BIRTH = 83  # its body: `birth_requests.py`
     SYSTEM_LEASE = 84  # from here to 87: `system_partition/messages.py`
     SYSTEM_CLAIM = 85
     SYSTEM_WRITE = 86

@@ -175,11 +175,6 @@ class ClusterView(PartitionView):
         if not self._is_informed():
             raise ServiceUnavailable(NOT_INFORMED)
 
-    def knows_epoch(self) -> bool:
-        """Return whether `epoch` can be trusted. One zone may have missed the first supervisor."""
-        zones = {self.nodes[node_id].zone for node_id in self._combined_at}
-        return self.epoch > 0 or len(zones) > 1
-
     def _is_informed(self) -> bool:
         late_before = self._clock.monotonic() - FIRST_REPORTS_SECONDS
         return heard_zones.have_reported(self.nodes, self._combined_at, late_before)

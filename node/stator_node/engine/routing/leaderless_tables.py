@@ -74,7 +74,7 @@ async def learn_stored_access(client: SystemClient) -> None:
     """
     view = client.view
     view.check_informed()
-    start = "" if view.epoch else None  # A supervisor of 0.1 has the records to itself.
+    start = "" if view.epoch else None  # No supervisor has led yet.
     try:
         while start is not None:
             page = await client.page(Section.RECORDS, start, by="new gateway")

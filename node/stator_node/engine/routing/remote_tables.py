@@ -49,14 +49,12 @@ class RemoteTables:
         look: Callable[[], Awaitable[None]],
         reading: TableReading,
         epoch: Callable[[], int] = lambda: 0,
-        knows_epoch: Callable[[], bool] = lambda: True,
     ) -> None:
         """`look` refreshes this gateway's view, and `reading` answers reads from that view.
 
         `epoch` gives the latest epoch that the pods know. A supervisor of an earlier one is not
-        asked, nor one without an epoch until `knows_epoch`: it may serve from an old directory.
+        asked.
         """
-        self._knows_epoch = knows_epoch
         self._known_epoch = epoch
         self._epoch = 0  # of `_supervisor`
         self._links = links
@@ -137,8 +135,7 @@ class RemoteTables:
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """Send one request to the current supervisor. The answer is UNAVAILABLE without one."""
-        is_current = self._epoch >= self._known_epoch() and (self._epoch or self._knows_epoch())
-        if self._supervisor is None or not is_current:
+        if self._supervisor is None or self._epoch < self._known_epoch():
             return Answer(Status.UNAVAILABLE, b"")
         return await self._links.request(self._supervisor, 0, code, 0, asked, seconds)
 

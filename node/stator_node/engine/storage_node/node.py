@@ -62,6 +62,7 @@ from stator_node.engine.storage_node.requests import (
     system_requests,
     transaction_requests,
 )
+from stator_node.engine.storage_node.requests.birth_requests import BirthRequests
 from stator_node.engine.storage_node.requests.node_requests import NodeRequests
 from stator_node.engine.storage_node.requests.partition_requests import (
     PartitionRequests,
@@ -242,6 +243,8 @@ class Node:
         links, requests = self.links, self.requests
         server = FrameServer(links.hello, requests, tls=for_listening(tls), relays_by=links)
         contacts.listen_to(server)
+        births = BirthRequests(self.host, self.members, server)
+        requests.register({OperationCode.BIRTH: births.receive})
         links.too_large.problems = self.host.problems
         cuts = LinkCuts(links, self.host.problems, lambda: contacts.heard)
         requests.reported[UNREACHED] = cuts.unreached

@@ -7,7 +7,7 @@ longer fits its own log. Methods that return a bool return whether the request w
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from dataclasses import astuple
 from typing import Any
 
@@ -177,24 +177,25 @@ class ClusterActions:
         for node in self._view.fresh():
             if node.node_id not in members:
                 continue
-            is_behind = node.report.get(SUPERVISORS, {}).get("epoch", epoch) < epoch
+            is_behind = node.report[SUPERVISORS]["epoch"] < epoch
             joined = self._joined.setdefault(node.node_id, (node.process, node.members))
             wanted = node.process, members
             if is_behind or joined != wanted:
                 if await self.ask(node.node_id, 0, OperationCode.JOIN, orjson.dumps(members)):
                     self._joined[node.node_id] = wanted
 
-    async def tell_addresses(self, first_holders: Collection[str] = ()) -> None:
-        """Send the addresses that answer to the nodes that have replicas. This needs no epoch.
+    async def tell_addresses(self) -> None:
+        """Tell the nodes that have replicas each other's addresses. This needs no epoch.
 
-        A new volume gets none, or gateways would trust its report that there are no tables.
+        A new volume is left out. Gateways would trust its report that there are no tables, and a
+        link from a member would make it one of this pool.
         """
         view, code = self._view, OperationCode.TELL_ADDRESSES
-        fresh = [node.node_id for node in view.fresh()]
-        body = orjson.dumps(view.members(without=view.nodes.keys() - fresh))
         held = (each for node in view.fresh() for each in node.replicas.values())
-        holders = set(first_holders).union(*(each.descriptor.node_ids for each in held))
-        await asyncio.gather(*(self.ask(it, 0, code, body) for it in fresh if it in holders))
+        holders = {node_id for replica in held for node_id in replica.descriptor.node_ids}
+        told = [node.node_id for node in view.fresh() if node.node_id in holders]
+        body = orjson.dumps(view.members(without=view.nodes.keys() - told))
+        await asyncio.gather(*(self.ask(node_id, 0, code, body) for node_id in told))
 
     async def destroy(self, node_id: str, evidence: DeleteStray | ReplicaEmpty) -> bool:
         """Have a node destroy its replica of the partition, unless that has a greater id."""

@@ -57,8 +57,8 @@ from stator_node.engine.cluster_client.reports import ReportedReplica, identifie
 from stator_node.engine.cluster_client.view import EXCLUDED, ClusterView
 from stator_node.engine.quorum_recovery.coordinator import stored_recoveries
 from stator_node.engine.supervisor import record as supervisor_record
-from stator_node.engine.supervisor.old_record import NotYet
 from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.system_partition.leadership import NotYet
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.interfaces import ItemStore, Operation

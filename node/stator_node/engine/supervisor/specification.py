@@ -24,8 +24,6 @@ def specified_tables(
     view: ClusterView,
     record: SupervisorRecord,
     for_units: Mapping[int, int],
-    *,
-    is_replicated: bool = False,
 ) -> tuple[TableSpecification, ...]:
     """Return the tables that the planner should provide.
 
@@ -47,7 +45,7 @@ def specified_tables(
     cut_at_keys = {
         index.identifier for table in with_items for index in table.global_secondary_indexes
     }
-    tables = [SYSTEM] if is_replicated else []
+    tables = [SYSTEM]
     named = [it for each in catalog.tables.values() for it in _of_named(each, record.leaving)]
     deleted = {it[1]: it for each in catalog.deleted.values() for it in _of_deleted(each, view)}
     for name, identifier, status, partitions in (*named, *deleted.values()):

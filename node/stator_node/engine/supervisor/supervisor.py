@@ -428,9 +428,8 @@ class Supervisor:
 
     def specification(self) -> Specification:
         """Return the tables on record, as the planner needs them."""
-        is_replicated = self.leadership.epoch > 0
         parts = self._catalog, self._view, self._record, self.warming.partitions()
-        tables = specified_tables(*parts, is_replicated=is_replicated)
+        tables = specified_tables(*parts)
         keyless = keyless_tables(self._catalog)
         tables = tuple(each for each in tables if each.identifier not in keyless)
         return Specification(tables, self._configuration, frozenset(self._left_over()), keyless)

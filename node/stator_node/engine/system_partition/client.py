@@ -81,10 +81,8 @@ class SystemClient:
         asked = {"supervisor": supervisor, "after": after, "epoch": epoch, "at_once": at_once}
         return (await self._ask(OperationCode.SYSTEM_CLAIM, asked))[0]
 
-    async def write(
-        self, epoch: int, revision: int, writes: Sequence[StoredWrite], *, is_whole: bool = True
-    ) -> Head:
-        asked = {"epoch": epoch, "revision": revision, "is_whole": is_whole}
+    async def write(self, epoch: int, revision: int, writes: Sequence[StoredWrite]) -> Head:
+        asked = {"epoch": epoch, "revision": revision}
         return (await self._ask(OperationCode.SYSTEM_WRITE, asked, writes))[0]
 
     async def page(

@@ -19,8 +19,6 @@ from stator_node.engine.transport.links import NOT_SENT, Answered, Links
 from stator_node.pending import Tasks
 
 ENVELOPE: Final = Struct(">QB")
-# How long after a request for units without an epoch a node reports that such a supervisor runs.
-STEERED_SECONDS: Final = 5.0
 # These depend on no record, and must go on while the control store is unavailable.
 _AT_ONCE: Final[frozenset[int]] = frozenset(
     (OperationCode.JOIN, OperationCode.USAGE, OperationCode.CLAIM_UNITS, OperationCode.SHARE_UNITS)

@@ -1,20 +1,14 @@
-"""Copies records between a supervisor's directory and the system partition.
+"""Copies the system partition's records into a supervisor's directory.
 
-Version 0.1 kept the control store there. It is moved in once. From then on the directory
-holds only a copy, which each new leader loads again. The key `copy` in the family "meta" has the
-directory's state, version 1:
+    copy-of   in the family "meta", with a checksum: {"version": 1, "incarnation"}
 
-    (none)    the directory is empty, or is the control store
-    moving    it is being moved in: the move may be repeated, but nobody may serve from it
-    copy      it is only a copy, and is never trusted
-
-Everything may raise StorageFailed or StoreAway, and can then be repeated.
+The directory holds only a copy, which each new leader loads again. Everything may raise
+StorageFailed or StoreAway, and can then be repeated.
 """
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
-from enum import Enum
+from collections.abc import AsyncIterator, Iterator, Mapping
 from typing import Final
 
 import orjson
@@ -22,36 +16,31 @@ import orjson
 from stator_core.engine.system_partition.head import Head
 from stator_core.engine.system_partition.records import MINUTES_PREFIXES, Section
 from stator_core.model.formats import log_format
-from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.keys.key_format import successor
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
-from stator_node.engine.system_partition.replicated_store import BATCH_BYTES, REPLACED, stored_write
+from stator_node.engine.system_partition.replicated_store import REPLACED, stored_write
 from stator_node.interfaces import ItemStore, Operation
 
 VERSION: Final = 1
-STATE_KEY: Final = b"copy"
+COPY_OF_KEY: Final = b"copy-of"
 SLICE_RECORDS: Final = 100
 _END: Final = b"\xff"
 
 
-class FolderState(Enum):
-    OWN = "own"
-    MOVING = "moving"
-    COPY = "copy"
+def incarnation_of(folder: ItemStore) -> str:
+    """Return whose records the directory has, or nothing. Raises log_format.LogDamaged."""
+    if (stored := folder.get_from("meta", COPY_OF_KEY)) is None:
+        return ""
+    return str(orjson.loads(log_format.without_checksum(COPY_OF_KEY, stored))["incarnation"])
 
 
-def state_of(folder: ItemStore) -> FolderState:
-    """Raises log_format.LogDamaged, ValueError."""
-    if (stored := folder.get_from("meta", STATE_KEY)) is None:
-        return FolderState.OWN
-    return FolderState(orjson.loads(log_format.without_checksum(STATE_KEY, stored))["state"])
-
-
-def mark(folder: ItemStore, state: FolderState) -> None:
-    if state_of(folder) is not state:
-        content = orjson.dumps({"version": VERSION, "state": state.value})
-        folder.write([("meta", STATE_KEY, log_format.with_checksum(STATE_KEY, content))], sync=True)
+def records_in(folder: ItemStore) -> Iterator[tuple[bytes, bytes]]:
+    """Yield the directory's names and records. No cursor stays open in between."""
+    start = b""
+    while some := folder.cursor("meta", start, _END).take(SLICE_RECORDS):
+        start = some[-1][0] + b"\0"
+        yield from some
 
 
 class FolderCopy:
@@ -65,61 +54,32 @@ class FolderCopy:
         self._pool_key = pool_key
         self.head = head
 
-    async def move_in(self) -> None:
-        """Replace the system partition's records by the directory's.
-
-        The last write marks it whole.
-        """
-        for section in (Section.ACCOUNT, Section.RECORDS, Section.MINUTES):
-            async for left in self._pages(section):
-                await self._write([stored_write(name, None, self._pool_key) for name in left])
-        for found in self._slices():
-            await self._write([stored_write(*each, self._pool_key) for each in found])
-        await self._write([], is_whole=True)
-
-    async def load(self) -> None:
+    async def load(self, incarnation: str) -> None:
         """Replace the directory's records by the system partition's, except CloudWatch's minutes.
 
         Account records not sealed with the newest pool key are sealed again. Raises PoolKeyRefused.
         """
         loaded: dict[bytes, bytes | None] = {}
-        async for sealed in self._pages(Section.ACCOUNT):
+        async for sealed in self.pages(Section.ACCOUNT):
             opened = {name: self._pool_key.open(name, each) for name, each in sealed.items()}
             loaded |= opened
             older = [name for name, each in sealed.items() if not self._pool_key.is_newest(each)]
-            await self._write([stored_write(name, opened[name], self._pool_key) for name in older])
-        async for found in self._pages(Section.RECORDS):
+            await self.replicate({name: opened[name] for name in older})
+        async for found in self.pages(Section.RECORDS):
             loaded |= found
-        mark(self._folder, FolderState.COPY)
+        content = orjson.dumps({"version": VERSION, "incarnation": incarnation})
+        loaded[COPY_OF_KEY] = log_format.with_checksum(COPY_OF_KEY, content)
         for prefix in MINUTES_PREFIXES:
             self._folder.delete_range("meta", prefix, successor(prefix))
-        left = {name: None for found in self._slices() for name, _ in found}
+        left = {name: None for name, _ in records_in(self._folder)}
         self._store({**left, **loaded})
 
     async def load_minutes(self) -> None:
-        async for found in self._pages(Section.MINUTES):
-            self._store({**found})
+        async for found in self.pages(Section.MINUTES):
+            self._store(found)
 
-    def _store(self, by_name: dict[bytes, bytes | None]) -> None:
-        operations: list[Operation] = [("meta", *each) for each in by_name.items()]
-        self._folder.write(operations, sync=False)
-
-    def _slices(self) -> Iterator[list[tuple[bytes, bytes]]]:
-        """Yield the directory's records, a batch at a time. No cursor stays open in between."""
-        start, size = b"", 0
-        found: list[tuple[bytes, bytes]] = []
-        while some := self._folder.cursor("meta", start, _END).take(SLICE_RECORDS):
-            start = some[-1][0] + b"\0"
-            for name, record in some:
-                if name != STATE_KEY:
-                    found.append((name, record))
-                    size += len(name) + len(record)
-                if size > BATCH_BYTES:
-                    yield found
-                    found, size = [], 0
-        yield found
-
-    async def _pages(self, section: Section) -> AsyncIterator[dict[bytes, bytes]]:
+    async def pages(self, section: Section) -> AsyncIterator[dict[bytes, bytes]]:
+        """Yield a section of the system partition, by name."""
         start: str | None = ""
         while start is not None:
             page = await self._client.page(section, start)
@@ -131,11 +91,17 @@ class FolderCopy:
                 # A long load must not let the lease run out.
                 await self._client.lease(self.head.epoch)
 
-    async def _write(self, writes: list[StoredWrite], *, is_whole: bool = False) -> None:
-        if not writes and not is_whole:
+    async def replicate(self, by_name: Mapping[bytes, bytes | None]) -> None:
+        """Commit these records to the system partition in one write. None deletes one."""
+        if not by_name:
             return
+        writes = [stored_write(name, record, self._pool_key) for name, record in by_name.items()]
         epoch, revision = self.head.epoch, self.head.revision + 1
-        head = await self._client.write(epoch, revision, writes, is_whole=is_whole)
+        head = await self._client.write(epoch, revision, writes)
         if (head.epoch, head.revision) != (epoch, revision):
             raise StoreAway(REPLACED)
         self.head = head
+
+    def _store(self, by_name: Mapping[bytes, bytes | None]) -> None:
+        operations: list[Operation] = [("meta", *each) for each in by_name.items()]
+        self._folder.write(operations, sync=False)

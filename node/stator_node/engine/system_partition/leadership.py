@@ -1,21 +1,22 @@
 """One supervisor's time as the leader: its control store, and what must wait for that store.
 
-`Leadership` itself is for a store that is durable when it is written: that of one process, or a
-record of 0.1 that has not moved yet. `replicated_leadership.py` has that of a cluster.
+`Leadership` itself is for a store that is durable when it is written: that of one process.
+`replicated_leadership.py` has that of a cluster.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
-from typing import Any, Final
+from collections.abc import Coroutine
+from typing import Any
 
 from stator_core.errors import InternalServerError
-from stator_node import periodic
 from stator_node.interfaces import ApiOperation, ItemStore
 from stator_node.pending import Tasks
 
-LOOK_SECONDS: Final = 0.25
+
+class NotYet(Exception):
+    """The supervisor cannot lead yet. The text says what it waits for."""
 
 
 class Unconfirmed(InternalServerError):
@@ -27,19 +28,18 @@ class Unconfirmed(InternalServerError):
 
 
 class Leadership:
-    """`ended` is set when the control role must stop, which is at the latest when `ends()`."""
+    """`ended` is set when the control role must stop."""
 
     epoch = 0
 
-    def __init__(self, store: ItemStore, ends: Callable[[], bool] = lambda: False) -> None:
+    def __init__(self, store: ItemStore) -> None:
         self.store = store
         self.ended = asyncio.Event()
         self.gateway_requests = 0  # their requests for the account, which show that they reach us
-        self._ends = ends
         self._tasks = Tasks()
 
     def start(self) -> None:
-        self._tasks.start(periodic.restarting(self._watch))
+        """Begin the background work."""
 
     def run(self, work: Coroutine[Any, Any, None]) -> None:
         """Run `work` in the background until `stop`."""
@@ -66,8 +66,3 @@ class Leadership:
     def confirmed(self, operation: ApiOperation) -> ApiOperation:
         """Wrap an operation so that its answer waits for `confirm`. StoreAway: nothing was done."""
         return operation
-
-    async def _watch(self) -> None:
-        if not self._ends():  # It follows from the nodes' reports.
-            await periodic.every(LOOK_SECONDS, self._ends)
-        self.ended.set()

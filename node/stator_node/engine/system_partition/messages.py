@@ -5,7 +5,7 @@
     SYSTEM_LEASE   {"epoch", "releases", "candidate"}           -> {"head", "is_free", "renewals",
                                                                     "candidates", "gateway_waits"}
     SYSTEM_CLAIM   {"supervisor", "after", "epoch", "at_once"}  -> {"head"}
-    SYSTEM_WRITE   {"epoch", "revision", "is_whole"}, writes    -> {"head"}
+    SYSTEM_WRITE   {"epoch", "revision"}, writes                -> {"head"}
     SYSTEM_READ    {"section", "start", "known", "by"}          -> {"head", "next"}, records
 
 Each may be sent twice. The head that comes back says whether it was done. Releases lack the last

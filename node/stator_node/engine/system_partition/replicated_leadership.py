@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_node import periodic
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
-from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
+from stator_node.engine.system_partition.leadership import Leadership, Unconfirmed
 from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, failed
 
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
+LOOK_SECONDS: Final = 0.25
 LONE_RENEW_SECONDS: Final = 3.0  # No rival waits for the lease, and a renewal wakes three nodes.
 STOP_SECONDS: Final = 2.0
 UNKNOWN_OUTCOME: Final = (
@@ -38,7 +39,7 @@ class ReplicatedLeadership(Leadership):
     def __init__(
         self, store: ReplicatedStore, copy: FolderCopy, client: SystemClient, *, has_rivals: bool
     ) -> None:
-        super().__init__(store, lambda: client.view.epoch > store.epoch)
+        super().__init__(store)
         self.epoch = store.epoch
         self._copy = copy
         self._client = client
@@ -48,7 +49,7 @@ class ReplicatedLeadership(Leadership):
         self._answers = Tasks()
 
     def start(self) -> None:
-        super().start()
+        self._tasks.start(periodic.restarting(self._watch_epoch))
         self._tasks.start(self.store.run()).listen(self._end)
         self._tasks.start(periodic.restarting(self._load_minutes))
 
@@ -112,6 +113,14 @@ class ReplicatedLeadership(Leadership):
                 raise Unconfirmed(UNKNOWN_OUTCOME) from None
             raise
         return outcome.result()
+
+    async def _watch_epoch(self) -> None:
+        def is_replaced() -> bool:
+            return self._client.view.epoch > self.epoch
+
+        if not is_replaced():
+            await periodic.every(LOOK_SECONDS, is_replaced)
+        self.ended.set()
 
     def _end(self, ran: Pending[None]) -> None:
         if ran.error is not None:

@@ -7,7 +7,7 @@ it).
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
               a leading supervisor's epoch, and for detours via and origin; packs; format_level;
-              excluded; marks, marks_passed_on
+              incarnation; excluded; marks, marks_passed_on
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | nothing, ASKS_TIME, or ASKS_RELAY and a node id
     PONG      the PING's payload | from a node that was asked, its time (`agreed_clock.py`) and
@@ -37,6 +37,7 @@ import orjson
 from stator_core.format_level import NEWEST, too_old
 from stator_node import machine
 from stator_node.engine.transport.excluded_nodes import ExcludedNodes
+from stator_node.engine.transport.incarnation import Incarnation
 from stator_node.engine.transport.remembered_marks import RememberedMarks
 
 PROTOCOL_VERSION: Final = "2"
@@ -145,14 +146,24 @@ class Hello:
     origin: str | None = None
     packs: bool = False  # The caller offers compression, or the server accepts that offer.
     format_level: int = NEWEST  # the newest that the sender supports
+    incarnation: Incarnation = field(default_factory=Incarnation, compare=False)
     excluded: ExcludedNodes = field(default_factory=ExcludedNodes, compare=False)
     marks: RememberedMarks = field(default_factory=RememberedMarks, compare=False)
 
     def admit(self, peer: Hello) -> None:
-        """Learn which nodes a peer knows to be excluded. Raises FrameRefused for any of them."""
+        """Take a node's incarnation if there is none, and learn whom the pool has excluded.
+
+        Raises FrameRefused for a peer of another pool, and if either side is excluded.
+        """
         if peer.cluster_id != self.cluster_id:
             raise FrameRefused(f"this is cluster {self.cluster_id}, you are of {peer.cluster_id}")
-        if not self.excluded.learn(peer.excluded):
+        if self.incarnation.excludes(peer.incarnation):
+            raise FrameRefused(self.incarnation.refusal(peer.sender_id, peer.incarnation))
+        # A gateway may remember a pool of which nothing is left, and a node a former address.
+        if peer.role == "node" and peer.receiver_id in (None, self.sender_id):
+            self.incarnation.take(peer.incarnation.name)
+        is_of_pool = self.incarnation.name == peer.incarnation.name
+        if is_of_pool and not self.excluded.learn(peer.excluded):
             raise FrameRefused("two parts of this cluster were recovered separately: stop one")
         for node_id in (peer.sender_id, self.sender_id):
             if node_id in self.excluded:
@@ -179,6 +190,7 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 def encode_hello(hello: Hello) -> bytes:
     members = {each.name: getattr(hello, each.name) for each in fields(hello)}
     shared: dict[str, object] = {
+        "incarnation": hello.incarnation.name,
         "excluded": list(hello.excluded),
         "marks": hello.marks.by_node,
         "marks_passed_on": hello.marks.passed_on,
@@ -204,12 +216,14 @@ def decode_hello(payload: bytes) -> Hello:
         excluded = [*known.pop("excluded", ())]
         marks = RememberedMarks(known.pop("marks", None), members.get("marks_passed_on"))
         known["format_level"] = members["format_level"]  # The default is only for a sender.
+        known["incarnation"] = Incarnation(members.get("incarnation", ""))
         hello = Hello(**known, excluded=ExcludedNodes(excluded), marks=marks)
     except FrameRefused:
         raise
     except (ValueError, TypeError, KeyError) as error:
         raise FrameRefused(f"the first frame is no HELLO: {error}") from None
     texts = [hello.cluster_id, hello.sender_id, hello.zone, hello.instance, *excluded]
+    texts.append(hello.incarnation.name)
     texts += [each or "" for each in (hello.receiver_id, hello.via, hello.origin)]
     if not all(isinstance(text, str) for text in texts):
         raise FrameRefused("the first frame is no HELLO: a member is no text")

@@ -3,7 +3,8 @@
 A seed is a name with a port, such as a headless Service's. Each address gets a HELLO that names no
 receiver, and whoever answers is passed to the keeper of links (`cluster_client/view.py`,
 `remote_tables.py`). Invariants: pods that were found stay known while DNS is down; an address is
-not asked again while its pod is linked, but is once another pod has taken it over.
+not asked again while its pod is linked, but is once another pod has taken it over; a pod of
+another incarnation is passed to nobody.
 
 A lookup is never given up, since a resolver repeats a lost query only after five seconds. Each name
 has one lookup under way at most, and its last answer counts meanwhile.
@@ -37,6 +38,7 @@ LOOK_SECONDS = 1.0
 ANSWER_SECONDS_MAX = 2.0
 FIRST_LOOKUP_SECONDS_MAX = 30.0
 ADDRESSES_MAX = 1_024
+SUPERSEDED = "a pool of a later incarnation answers at --seeds: start this process again to join it"
 
 
 class Seeds:
@@ -50,15 +52,20 @@ class Seeds:
         is_linked: Callable[[str], bool],
         tls: Callable[[], ssl.SSLContext | None],
         *,
+        takes_latest: bool = False,
         one_listens: bool = False,
         reported_host: Callable[[], str | None] = lambda: None,
     ) -> None:
         """`joined` is called for each pod that answers, unless it `is_linked` already.
 
         `tls` is called for each connection, because certificates are renewed.
+        `takes_latest`: a process without an incarnation takes the latest of those that answer, and
+        `superseded` is set if it meets a later one afterwards.
         `one_listens`: only one of the pods listens, so the others' refusals are not logged.
         `reported_host`: one more host to try at the seeds' ports, which DNS may not know yet.
         """
+        self.superseded = asyncio.Event()
+        self._takes_latest = takes_latest
         self._one_listens = one_listens
         self._reported_host = reported_host
         self._lookups: dict[Address, asyncio.Task[None]] = {}  # those that are under way
@@ -93,7 +100,13 @@ class Seeds:
         if (host := self._reported_host()) is not None:
             found += [Address(host, seed.port) for seed in self._seeds]
         unlinked = [each for each in dict.fromkeys(found) if not self._has_link_to(each)]
-        met = await asyncio.gather(*map(self._meet, unlinked))
+        if self._takes_latest and not self._hello.incarnation.name:
+            answers = await asyncio.gather(*map(self._greet, unlinked))
+            names = [answer.incarnation.name for answer in answers if answer is not None]
+            self._hello.incarnation.take(max(names, default=""))
+            met = list(map(self._accept, unlinked, answers))
+        else:
+            met = await asyncio.gather(*map(self._meet, unlinked))
         self.unanswered = met.count(False) + resolved.count([])
 
     async def _look_up_names(self) -> None:
@@ -132,23 +145,38 @@ class Seeds:
         return met is not None and self._is_linked(met)
 
     async def _meet(self, address: Address) -> bool:
-        """Greet an address, and return whether a pod has answered."""
+        return self._accept(address, await self._greet(address))
+
+    async def _greet(self, address: Address) -> Hello | None:
+        """Return the HELLO of the pod at an address, if one answers."""
         name = host_and_port(address.host, address.port)
         try:
-            hello = await shake_hands(address, self._hello, self._tls())
+            return await shake_hands(address, self._hello, self._tls())
         except ConnectionError as error:
             now = asyncio.get_running_loop().time()
             if self._one_listens and any(map(self._is_linked, self._met.values())):
                 self._complaints.well(name)
             else:
                 self._complaints.absent(name, str(error) or type(error).__name__, now)
-            return False
         except (OSError, FrameRefused) as error:
             self._complaints.say(name, str(error) or type(error).__name__)
+        return None
+
+    def _accept(self, address: Address, found: Hello | None) -> bool:
+        """Pass on a pod that has answered, unless it is of another pool. Return whether it was."""
+        if found is None:
             return False
+        name, own = host_and_port(address.host, address.port), self._hello.incarnation
+        if own.excludes(found.incarnation):
+            self._complaints.say(name, own.refusal(found.sender_id, found.incarnation))
+            if self._takes_latest and found.incarnation.name > own.name:
+                self.superseded.set()
+            return False
+        if own.name == found.incarnation.name:
+            self._hello.excluded.learn(found.excluded)
         self._complaints.well(name)
-        self._met[address] = hello.sender_id
-        self._joined(hello, address)
+        self._met[address] = found.sender_id
+        self._joined(found, address)
         return True
 
 
@@ -190,7 +218,6 @@ class _Probe:
             reason = f"this is cluster {self._hello.cluster_id}, it is of {found.cluster_id}"
             self.answer.set_exception(FrameRefused(reason))
             return
-        self._hello.excluded.learn(found.excluded)
         self.answer.set_result(found)
 
     def disconnected(self, connection: FrameConnection, reason: str) -> None:

@@ -1,7 +1,7 @@
 """The frame server: accepts connections of other pods, checks them and dispatches their frames.
 
-Every connection begins with a HELLO. Another cluster, another protocol, a wrong receiver or a
-second process under one identity is refused, and both sides log the reason once. Frames of an
+Every connection begins with a HELLO. Another cluster, incarnation or protocol, a wrong receiver or
+a second process under one identity is refused, and both sides log the reason once. Frames of an
 accepted connection go to the `Inbound` handler. Invariant: bad bytes end only their own connection,
 and a handler's bug fails only its own request.
 """
@@ -17,7 +17,7 @@ from functools import partial
 from typing import Final, Protocol
 
 from stator_core.errors import InternalServerError
-from stator_core.format_level import FIRST
+from stator_core.format_level import OLDEST
 from stator_core.model.sizes import STEP_BYTES_MAX
 from stator_node import open_files, periodic
 from stator_node.engine.transport.compression import LinkCompression, Streams, may_cross_zones
@@ -190,7 +190,7 @@ class FrameServer:
         self._connections: dict[FrameConnection, Hello | None] = {}  # None: no HELLO yet
         self._sweeping: asyncio.TimerHandle | None = None
         self._stopped = False
-        self._format_level = FIRST
+        self._format_level = OLDEST
         self._early: list[Callable[[], None]] = []
         hello.excluded.listen(self._shut_out)
 
@@ -214,6 +214,12 @@ class FrameServer:
         for connection, hello in tuple(self._connections.items()):
             if hello and hello.format_level < level:
                 connection.abort("the format level has risen")
+
+    def close_to_strangers(self) -> None:
+        """Have those connect again that are not known to be of this process's new incarnation."""
+        for connection, hello in tuple(self._connections.items()):
+            if hello and hello.incarnation.name != self.hello.incarnation.name:
+                connection.close()
 
     def _shut_out(self, node_id: str) -> None:
         for connection, hello in tuple(self._connections.items()):
@@ -358,8 +364,8 @@ class FrameServer:
 
     def _check(self, connection: FrameConnection, hello: Hello) -> None:
         own = self.hello
-        if hello.sender_id in own.excluded:
-            connection.send(Kind.HELLO, encode_hello(own))  # It learns from this that it must stop.
+        if hello.sender_id in own.excluded or own.incarnation.excludes(hello.incarnation):
+            connection.send(Kind.HELLO, encode_hello(own))  # From this it learns why.
         own.admit(hello)
         hello.check_supports(self._format_level)
         if hello.receiver_id not in (None, own.sender_id):

@@ -202,6 +202,7 @@ class OperatorRequests:
         epoch, now = self._supervisor.leadership.epoch, self._clock.now()
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
+        facts["incarnation"] = self._view.links.hello.incarnation.name
         facts["excluded_pods"] = self._excluded_pods
         unseen = [] if self._tables is None else self._tables.unseen_kept()
         facts["unseen_kept"] = sorted({name for name, _ in unseen})

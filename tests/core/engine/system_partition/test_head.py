@@ -12,8 +12,13 @@ from stator_core.engine.system_partition.head import (
 )
 from stator_core.engine.system_partition.records import Section
 
-LED = Head(epoch=2, supervisor="a", revision=7, account_revision=5, is_whole=True)
+LED = Head(epoch=2, supervisor="a", revision=7, account_revision=5)
 GOLDEN = (
+    "3fb2b109a92b87e50100000000000000000000000000004a7b2276657273696f6e223a312c2265706f636822"
+    "3a322c2273757065727669736f72223a2261222c227265766973696f6e223a372c226163636f756e745f7265"
+    "766973696f6e223a357d"
+)
+WITH_IS_WHOLE = (
     "58205a9665c056840100000000000000000000000000005a7b2276657273696f6e223a312c2265706f636822"
     "3a322c2273757065727669736f72223a2261222c227265766973696f6e223a372c226163636f756e745f7265"
     "766973696f6e223a352c2269735f77686f6c65223a747275657d"
@@ -22,7 +27,7 @@ GOLDEN = (
 
 def test_version_1_keeps_its_bytes():
     assert LED.stored().hex() == GOLDEN
-    assert head.read(bytes.fromhex(GOLDEN)) == LED
+    assert head.read(bytes.fromhex(GOLDEN)) == head.read(bytes.fromhex(WITH_IS_WHOLE)) == LED
     assert head.read(None) == Head()
     with pytest.raises(ValueError, match="of version 2"):
         head.from_json(LED.to_json() | {"version": 2})
@@ -30,19 +35,19 @@ def test_version_1_keeps_its_bytes():
 
 def test_of_two_claims_on_one_epoch_the_first_counts():
     first = LED.claimed("b", after=2, epoch=3)
-    assert first == Head(3, "b", 7, 5, True)
+    assert first == Head(3, "b", 7, 5)
     assert first.claimed("c", after=2, epoch=3) == first
     assert first.claimed("c", after=3, epoch=3) == first
 
 
 @pytest.mark.parametrize("epoch, revision", [(1, 8), (3, 8), (2, 7), (2, 9)])
 def test_a_write_of_another_epoch_or_out_of_turn_changes_nothing(epoch, revision):
-    assert LED.written(epoch, revision, of_account=True, is_whole=True) == LED
+    assert LED.written(epoch, revision, of_account=True) == LED
 
 
 def test_the_next_write_counts_and_says_when_the_account_changed():
-    assert LED.written(2, 8, of_account=False, is_whole=False) == Head(2, "a", 8, 5, True)
-    assert LED.written(2, 8, of_account=True, is_whole=True) == Head(2, "a", 8, 8, True)
+    assert LED.written(2, 8, of_account=False) == Head(2, "a", 8, 5)
+    assert LED.written(2, 8, of_account=True) == Head(2, "a", 8, 8)
 
 
 def test_a_lease_lasts_from_its_renewal_or_until_its_release():

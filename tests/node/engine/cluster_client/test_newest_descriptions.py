@@ -111,14 +111,6 @@ def test_only_policies_and_tags_count():
     assert table.from_json(table.to_json(tagged)) == tagged
 
 
-def test_one_zone_cannot_say_that_no_supervisor_has_an_epoch():
-    gateway = Gateway()
-    gateway.hears(n1=[])
-    assert not gateway.view.knows_epoch()
-    gateway.hears(n2=[])
-    assert gateway.view.knows_epoch()
-
-
 def test_a_recovered_replica_lifts_no_deny_before_it_is_confirmed():
     gateway = Gateway()
     gateway.hears(n1=[held(SHUT, 2, leads=True)])

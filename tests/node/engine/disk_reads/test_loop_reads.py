@@ -308,6 +308,7 @@ async def test_a_stream_and_a_trigger(server):
         await pod.kill()
         pod.call = music.function
         await pod.start()
+    await asyncio.sleep(2)  # The control store is back.
     await music.start()
     await music.map(StartingPosition="TRIM_HORIZON")
     await music.has_taken(*range(8))

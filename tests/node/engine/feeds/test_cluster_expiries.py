@@ -165,7 +165,11 @@ def test_what_has_ended_goes_with_its_index_entries_on_every_replica() -> None:
             await put(cluster, "in a second", now() + 2, **g)
             await put(cluster, "in an hour", now() + HOUR, **g)
             await put(cluster, "never", None, **g)
-            assert await names(cluster) == {"in a second", "in an hour", "never"}
+            assert await names(cluster, ConsistentRead=True) == {
+                "in a second",
+                "in an hour",
+                "never",
+            }
 
             for options in ({"ConsistentRead": True}, {}, {"IndexName": "by-g"}):
                 await await_names(cluster, {"in an hour", "never"}, **options)

@@ -40,8 +40,8 @@ def test_a_watch_tells_of_led_partitions_of_wanted_tables_until_it_is_ended(star
             ends = [each.watch(bool, woken.append, outlasts_table=False) for each in processes]
             for each in processes:
                 each.watch(lambda table: table.triggers, unwanted.append, outlasts_table=False)
-            (led,) = (source for each in processes for source in each.sources())
-            assert [each.partition_id for each in woken] == [led.partition_id]
+            (led,) = (it for each in processes for it in each.sources() if it.partition_id)
+            assert [each.partition_id for each in woken if each.partition_id] == [led.partition_id]
 
             await call("PutItem", TableName="Music", Item=item(a="x"))
             await asyncio.sleep(1)

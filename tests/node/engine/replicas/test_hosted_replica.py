@@ -41,7 +41,7 @@ from support.engine.lone_pod import (
     settled,
     status,
 )
-from support.small_cluster import FAST, Pod, SmallCluster
+from support.small_cluster import FAST, OF_TABLES, Pod, SmallCluster
 
 
 async def put(cluster: SmallCluster, number: int) -> None:
@@ -55,7 +55,7 @@ async def put(cluster: SmallCluster, number: int) -> None:
 
 
 def content(pod: Pod) -> list[tuple[bytes, bytes]]:
-    return list(pod.store.cursor("items", b"", b"\xff"))
+    return list(pod.store.cursor("items", *OF_TABLES))
 
 
 def test_every_acknowledged_write_is_there_after_all_pods_lost_power() -> None:

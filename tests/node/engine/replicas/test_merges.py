@@ -21,7 +21,7 @@ from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import Tasks
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 
 MIDDLE = 1 << 63
 ITEMS = 40
@@ -219,7 +219,7 @@ def test_no_pod_remembers_more_of_the_right_one_than_that_it_is_gone() -> None:
             pod = cluster.pods[0]
             await pod.kill()
             await pod.start()
-            assert set(stored_partitions(pod.store)) == {1, 2}
+            assert set(stored_partitions(pod.store)) == {0, 1, 2}
             assert set(pod.partitions) == {1}, "the tombstone holds"
 
     virtual_hosts.run(run())
@@ -289,7 +289,7 @@ def test_a_pod_that_was_away_takes_part_when_it_is_back() -> None:
             mine = away.partitions[1]
             await cluster.until(lambda: mine.log.applied >= leader.partitions[1].log.applied)
             assert mine.state == leader.partitions[1].state
-            whole = [list(pod.store.cursor("items", b"", b"\xff")) for pod in (away, leader)]
+            whole = [list(pod.store.cursor("items", *OF_TABLES)) for pod in (away, leader)]
             assert whole[0] == whole[1]
 
     virtual_hosts.run(run())

@@ -15,6 +15,7 @@ from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.feeds import expiry, index_entries
 from stator_core.model.formats import change_format, item_format, transaction_format
+from stator_core.problems import Cause
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
@@ -190,8 +191,10 @@ def test_two_copies_of_a_wrong_checksum_do_not_outvote_the_sound_replica():
             leader, second, sound = await with_item(cluster)
             await asyncio.sleep(12)  # Its items are counted, so only the scrub reads them.
             items = items_of(sound)
-            damage_item(leader)
-            damage_item(second)
+            for pod in (leader, second):
+                damage_item(pod)
+                host = pod.node.host  # As in a process, damage keeps the planner's leads away.
+                host.on_damage = lambda _, host=host: host.problems.set(Cause.FILE_DAMAGED, "item")
 
             await cluster.ask(leader.node_id, 1, OperationCode.SCRUB, {})
 

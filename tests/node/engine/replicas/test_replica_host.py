@@ -21,7 +21,7 @@ from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.engine.transport.frame_format import Hello, Status
 from support import virtual_hosts
-from support.small_cluster import Pod, SmallCluster
+from support.small_cluster import OF_TABLES, Pod, SmallCluster
 
 HALF = 1 << 63
 PEER = Hello("cluster-of-the-test", "n1", "node", "z1")
@@ -33,7 +33,7 @@ def host_of(pod: Pod) -> ReplicaHost:
 
 
 def content(pod: Pod) -> list[tuple[bytes, bytes]]:
-    return list(pod.store.cursor("items", b"", b"\xff"))
+    return list(pod.store.cursor("items", *OF_TABLES))
 
 
 def state_of(pod: Pod, partition_id: int = 1) -> PartitionState:

@@ -215,17 +215,6 @@ def test_a_change_whose_outcome_nobody_knows_is_not_sent_again() -> None:
     assert len(links.asked) == 1
 
 
-def test_a_supervisor_without_an_epoch_is_not_asked_while_nodes_may_know_of_one() -> None:
-    async def main(knows_epoch: bool) -> Status:
-        links = AnsweringLinks(Answer(Status.RESULT, b"{}"))
-        remote = RemoteTables(links, None, told(), lambda: 0, lambda: knows_epoch)
-        remote.joined(SUPERVISOR, ADDRESS)
-        return (await remote.ask(OperationCode.TABLE_OPERATION, b"{}", 1.0)).status
-
-    assert virtual_time.run(main(False)) is Status.UNAVAILABLE
-    assert virtual_time.run(main(True)) is Status.RESULT
-
-
 @pytest.mark.parametrize("age, waits", [(0.1, True), (3_600, False)])
 def test_a_new_table_is_active_only_when_all_gateways_have_polled(age, waits):
     async def main():

@@ -18,7 +18,7 @@ from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Family
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 
 MIDDLE = 1 << 63
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
@@ -390,4 +390,5 @@ async def trim(cluster: SmallCluster, partitions: tuple[int, ...]) -> None:
 
 
 def stored(cluster: SmallCluster, family: Family) -> list[int]:
-    return [len(list(pod.store.cursor(family, b"", b"\xff"))) for pod in cluster.pods]
+    bounds = OF_TABLES if family == "items" else (b"", b"\xff")
+    return [len(list(pod.store.cursor(family, *bounds))) for pod in cluster.pods]

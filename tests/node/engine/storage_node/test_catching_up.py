@@ -18,7 +18,7 @@ from stator_node.engine.storage_node.catching_up import (
 from support import virtual_hosts
 from support.deleted_tables.kept_tables import kept
 from support.engine.partition_states import table_of
-from support.small_cluster import Pod, SmallCluster
+from support.small_cluster import OF_TABLES, Pod, SmallCluster
 
 
 async def put(cluster: SmallCluster, number: int) -> None:
@@ -27,7 +27,7 @@ async def put(cluster: SmallCluster, number: int) -> None:
 
 
 def content(pod: Pod) -> list[tuple[bytes, bytes]]:
-    return list(pod.store.cursor("items", b"", b"\xff"))
+    return list(pod.store.cursor("items", *OF_TABLES))
 
 
 async def caught_up(pod: Pod) -> None:
@@ -38,9 +38,8 @@ async def caught_up(pod: Pod) -> None:
 
 def test_a_pod_that_holds_nothing_is_ready_at_once() -> None:
     async def run() -> None:
-        async with SmallCluster() as cluster:
-            async with asyncio.timeout(0.05):
-                await asyncio.gather(*(caught_up(pod) for pod in cluster.pods))
+        async with SmallCluster(nodes=4) as cluster, asyncio.timeout(0.05):
+            await caught_up(cluster.pods[0])
 
     virtual_hosts.run(run())
 

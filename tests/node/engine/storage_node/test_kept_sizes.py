@@ -16,7 +16,7 @@ from stator_node.engine.tables.quiet_start import QUIET_SECONDS
 from stator_node.engine.tables.range_count import RangeSize
 from stator_node.memory import MemoryItemStore
 from support.engine.scripted_links import music, partition
-from support.small_cluster import LoopClock
+from support.small_cluster import OF_TABLES, LoopClock
 from support.storage.counted_reads import CountedReads
 from support.virtual_time import run
 
@@ -175,7 +175,7 @@ def test_what_is_counted_amid_a_snapshot_is_not_kept():
 
         first.rebuilding, first.log.applied = False, 50
         await asyncio.sleep(7)
-        size = len(list(pod.store.cursor("items", b"", b"\xff"))) * ITEM_BYTES
+        size = len(list(pod.store.cursor("items", *OF_TABLES))) * ITEM_BYTES
         await pod.start(1)
         assert sum(pod.told("size_bytes")) == size
 

@@ -81,8 +81,9 @@ def test_the_planner_gives_an_unfit_node_no_leads():
                 await cluster.create_table(name)
             await asyncio.sleep(1)
 
-            leaders = [cluster.leader(partition_id) for partition_id in wrong.partitions]
-            assert [leaders.count(pod) for pod in cluster.pods] == [0, 2, 2]
+            hosted = (pod.node.host.partitions.values() for pod in cluster.pods)
+            leads = [sum(each.may_write for each in held) for held in hosted]
+            assert leads in ([0, 2, 3], [0, 3, 2]), "with the system partition"
             assert not any(each.raft.state.ignored for each in wrong.partitions.values())
 
     virtual_hosts.run(run())

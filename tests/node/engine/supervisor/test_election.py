@@ -6,27 +6,22 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.system_partition.creation import Acceptor, Ballot, Proposal
-from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
+from stator_core.engine.system_partition.head import LEASE_SECONDS
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.storage.pool_key import SEALED, PoolKey, PoolKeyRefused
-from stator_node.engine.supervisor import first_replicas, old_record
+from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.election import (
-    ELECTING_SECONDS,
     LOOK_SECONDS,
-    ORPHANED_SECONDS,
     PATIENCE_SECONDS,
     WARN_AGAIN_SECONDS,
     Election,
     Surroundings,
 )
-from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
-from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.client import StoreAway
-from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks, with_epoch
-from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
+from stator_node.engine.system_partition.epochs import SupervisorLinks, with_epoch
+from stator_node.engine.system_partition.folder_copy import FolderCopy
+from stator_node.engine.system_partition.leadership import NotYet
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed
@@ -34,9 +29,6 @@ from stator_node.memory import MemoryItemStore
 from support.engine.scripted_links import LoopClock
 from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
-
-LOST_SECONDS = 8.0
-RECORD = b"job/record"
 
 
 class Pool:
@@ -46,11 +38,7 @@ class Pool:
         self.epoch, self.silent, self.done, self.has_leader = 0, "", [], False
         self.folder, self.system = MemoryItemStore(), ScriptedSystem()
         self.nodes = {name: SimpleNamespace(node_id=name, replicas={}) for name in "abc"}
-        self.report()
-        monkeypatch.setattr(old_record, "is_there", lambda it: bool(it.get_from("meta", RECORD)))
-        monkeypatch.setattr(old_record, "members", lambda _: set("abc"))
-        monkeypatch.setattr(old_record, "rebuild", self._noting("rebuild"))
-        monkeypatch.setattr(first_replicas, "create", self._noting("create"))
+        self.incarnation = "born"
         monkeypatch.setattr(ClusterActions, "tell_addresses", self._noting("addresses"))
         self.poll, self.meet_listed = lambda: asyncio.sleep(0), lambda: None
 
@@ -60,15 +48,8 @@ class Pool:
 
         return note
 
-    def report(self, **more):
-        for node in self.nodes.values():
-            node.report = {SUPERVISORS: {"acceptor": Acceptor().to_json(), **more}}
-
     def fresh(self):
         return [node for name, node in self.nodes.items() if name not in self.silent]
-
-    def hears_every_pod(self):
-        return ClusterView.hears_every_pod(self)
 
     def leaders_of(self, _identifier):
         return self.has_leader
@@ -76,99 +57,24 @@ class Pool:
     def begin(self, **surroundings):
         """Start an election, and return its task."""
         self.links = SupervisorLinks(Hello("cluster", "own", "gateway", ""), LoopClock(), float)
+        self.links.hello.incarnation.take(self.incarnation)
         calls = SimpleNamespace(view=self, clock=LoopClock(), chance=lambda: 1.0)
-        election = Election(
-            self.folder, calls, PoolKey(), Surroundings(LOST_SECONDS, **surroundings)
-        )
+        election = Election(self.folder, calls, PoolKey(), Surroundings(**surroundings))
         election._client = self.system
         return asyncio.create_task(election.lead())
 
 
 @pytest.fixture
 def pool(monkeypatch):
-    """No system partition yet, and an empty folder."""
+    """The system partition has no leader, and the folder is empty."""
     return Pool(monkeypatch)
 
 
 @pytest.fixture
-def upgraded(pool):
-    """The folder has a release's record."""
-    pool.folder.write([("meta", RECORD, b"value")], sync=True)
-    return pool
-
-
-@pytest.fixture
 def led(pool):
-    """The system partition is whole, and another supervisor has epoch 1."""
+    """Another supervisor has epoch 1."""
     pool.epoch, pool.has_leader, pool.system.view = 1, True, pool
     return pool
-
-
-@in_virtual_time
-async def test_a_record_stays_in_its_folder_until_every_member_answers(upgraded):
-    upgraded.silent = "c"
-    leading = upgraded.begin()
-    await asyncio.sleep(PATIENCE_SECONDS - 0.5)
-    assert not leading.done()
-    await asyncio.sleep(1)
-    assert (leading.result().epoch, leading.result().ended.is_set()) == (0, False)
-
-    upgraded.silent = ""
-    await asyncio.sleep(1)
-
-    assert leading.result().ended.is_set() and upgraded.done == []
-
-
-@in_virtual_time
-async def test_no_system_partition_is_created_beside_a_node_of_a_release(pool):
-    pool.nodes["c"].report = {}
-
-    leadership = await asyncio.wait_for(pool.begin(), 1)
-
-    assert (leadership.epoch, pool.done) == (0, ["rebuild"])
-
-
-@pytest.mark.parametrize("silent, creates", [("c", True), ("bc", False)])
-@in_virtual_time
-async def test_an_empty_supervisor_needs_a_quorum_and_never_leads_on_its_folder(
-    pool, silent, creates
-):
-    pool.silent = silent
-    leading = pool.begin()
-
-    await asyncio.sleep(PATIENCE_SECONDS + 1)
-
-    assert ("create" in pool.done, leading.done()) == (creates, False)
-
-
-@pytest.mark.parametrize(
-    "seconds, waits", [(STEERED_SECONDS - 1, False), (STEERED_SECONDS + 1, True)]
-)
-@in_virtual_time
-async def test_an_empty_supervisor_waits_for_one_that_has_the_record(pool, seconds, waits):
-    """Its own predecessor is reported for STEERED_SECONDS, and is not waited for after that."""
-    pool.report(is_steered=True)
-    pool.begin()
-    await asyncio.sleep(seconds)
-    assert pool.done == []
-
-    pool.report()
-    await asyncio.sleep(LOST_SECONDS - 1)
-    assert ("rebuild" not in pool.done) is waits
-    await asyncio.sleep(2)
-    assert "rebuild" in pool.done
-
-
-@pytest.mark.parametrize("state", [FolderState.COPY, FolderState.MOVING])
-@in_virtual_time
-async def test_a_folder_whose_move_has_begun_is_never_led_on(upgraded, state):
-    folder_copy.mark(upgraded.folder, state)
-    leading = upgraded.begin()
-    await asyncio.sleep(ORPHANED_SECONDS - 1)
-    assert not leading.done(), "more nodes may be found"
-
-    with pytest.raises(RecordRefused):
-        await asyncio.wait_for(leading, 2)
 
 
 @in_virtual_time
@@ -232,41 +138,6 @@ async def test_a_supervisor_whose_disk_fails_releases_the_lease_and_lets_others_
     assert not leading.done()
 
 
-@in_virtual_time
-async def test_releases_are_shut_out_of_a_folder_and_it_is_marked_before_it_is_moved(upgraded, led):
-    led.system.head, led.system.is_free, states = Head(), True, []
-
-    def shut_out():
-        states.append(folder_copy.state_of(led.folder))
-
-    await led.begin(before_move=shut_out)
-
-    assert states == [FolderState.OWN, FolderState.MOVING]
-    assert led.done == [], "it has a record, so it rebuilds none"
-    assert led.system.head.is_whole and led.system.records == {RECORD: b"value"}
-
-
-@in_virtual_time
-async def test_an_empty_supervisor_waits_for_one_whose_move_is_half_done(led):
-    led.system.head, led.system.is_free = replace(led.system.head, is_whole=False), True
-    leading = led.begin()
-
-    await asyncio.sleep(LOST_SECONDS - 0.1)
-    assert (led.done, set(led.system.asked)) == ([], {"lease"})
-
-    await leading
-    assert led.done == ["rebuild"]
-
-
-@in_virtual_time
-async def test_a_copy_is_never_moved_into_a_new_system_partition(upgraded, led):
-    folder_copy.mark(led.folder, FolderState.COPY)
-    led.system.head, led.system.is_free = Head(), True
-
-    with pytest.raises(RecordRefused):
-        await led.begin()
-
-
 @pytest.mark.parametrize("trouble", ["", "it is full"])
 @in_virtual_time
 async def test_a_standby_with_a_bad_disk_does_not_say_that_it_could_take_over(led, trouble):
@@ -299,11 +170,6 @@ def refusing(error):
         raise error
 
     return refuse
-
-
-def agree(pool):
-    """The nodes have accepted the first replicas, for a record that is to be moved in."""
-    pool.report(acceptor=Acceptor().asked(Ballot(1, "a"), Proposal(tuple("abc"), False)).to_json())
 
 
 @pytest.mark.parametrize(
@@ -406,104 +272,6 @@ async def test_why_it_waits_is_logged_after_its_patience_when_that_changes_and_n
 
 
 @in_virtual_time
-async def test_first_replicas_that_elect_nobody_are_created_again_with_a_new_ballot(
-    pool, monkeypatch
-):
-    attempts = []
-
-    async def create(_view, nodes, attempt, *, is_new):
-        attempts.append((nodes, attempt, is_new))
-        return True
-
-    monkeypatch.setattr(first_replicas, "create", create)
-    agree(pool)
-    pool.begin(unanswered=lambda: 2)
-    await asyncio.sleep(2.5 * ELECTING_SECONDS)
-    assert attempts == [(5, number, None) for number in (1, 2, 3)]
-
-
-@pytest.mark.parametrize(
-    "nodes, silent, unanswered, is_refused",
-    [("a", "", 0, True), ("", "", 0, False), ("ab", "b", 0, False), ("a", "", 1, False)],
-)
-@in_virtual_time
-async def test_a_copy_is_called_orphaned_only_when_every_node_has_answered(
-    pool, nodes, silent, unanswered, is_refused
-):
-    folder_copy.mark(pool.folder, FolderState.COPY)
-    pool.nodes, pool.silent = {name: pool.nodes[name] for name in nodes}, silent
-    leading = pool.begin(unanswered=lambda: unanswered)
-    await asyncio.sleep(ORPHANED_SECONDS + 1)
-    assert (leading.done() and isinstance(leading.exception(), RecordRefused)) is is_refused
-
-
-@pytest.mark.parametrize("is_begun", [True, False])
-@in_virtual_time
-async def test_an_outdated_record_is_neither_served_nor_moved_in(upgraded, monkeypatch, is_begun):
-    monkeypatch.setattr(old_record, "check", refusing(RecordRefused("outdated")))
-    if is_begun:
-        agree(upgraded)
-        upgraded.system.head, upgraded.has_leader, upgraded.system.is_free = Head(), True, True
-    (health := Health()).is_deferring = True
-    with pytest.raises(RecordRefused):
-        await asyncio.wait_for(upgraded.begin(fitness=health), 1)
-
-
-@in_virtual_time
-async def test_an_empty_folder_does_not_replace_a_record_that_is_being_moved_in(pool):
-    agree(pool)
-    pool.system.head, pool.has_leader, pool.system.is_free = Head(), True, True
-    pool.begin()
-    await asyncio.sleep(1)
-    assert set(pool.system.asked) == {"lease"}
-
-
-@pytest.mark.parametrize(
-    "silent, is_alone, done", [("abc", False, set()), ("bc", True, set()), ("c", True, {"create"})]
-)
-@in_virtual_time
-async def test_a_folder_is_not_served_from_without_nodes_or_by_a_process_that_is_alone(
-    upgraded, silent, is_alone, done
-):
-    upgraded.silent = silent
-    leading = upgraded.begin(is_alone=is_alone)
-    await asyncio.sleep(PATIENCE_SECONDS + 1)
-    assert not leading.done() and set(upgraded.done) == done
-
-
-@in_virtual_time
-async def test_a_leader_on_its_folder_stops_when_a_node_knows_an_epoch(upgraded):
-    upgraded.silent = "c"
-    leadership = await upgraded.begin(fitness=(health := Health()))
-    upgraded.epoch = 1
-    await asyncio.sleep(1)
-    assert leadership.ended.is_set() and health.told == []
-
-
-@in_virtual_time
-async def test_a_rebuild_counts_its_wait_from_when_the_mover_was_given_up(pool, monkeypatch):
-    waits = []
-
-    async def rebuild(_folder, _view, waited, *_, **__):
-        waits.append(waited)
-        raise NotYet("a node is silent")
-
-    monkeypatch.setattr(old_record, "rebuild", rebuild)
-    agree(pool)
-    pool.system.head, pool.has_leader, pool.system.is_free = Head(), True, True
-    pool.begin()
-    await asyncio.sleep(LOST_SECONDS + 2)
-    assert 1 < waits[-1] <= 2
-
-
-@in_virtual_time
-async def test_a_silent_member_is_waited_for_no_longer_than_the_patience(upgraded, monkeypatch):
-    monkeypatch.setattr(Election, "_waited", lambda _: PATIENCE_SECONDS)
-    upgraded.silent = "c"
-    assert (await asyncio.wait_for(upgraded.begin(), 1)).epoch == 0
-
-
-@in_virtual_time
 async def test_a_key_that_is_refused_after_the_claim_is_no_fault_of_the_disk(led, monkeypatch):
     monkeypatch.setattr(FolderCopy, "load", refusing(PoolKeyRefused("another key")))
     led.system.is_free, health = True, Health()
@@ -520,3 +288,34 @@ async def test_a_slow_takeover_keeps_the_nodes_that_this_process_has_started(led
     await asyncio.wait_for(led.begin(is_alone=True, has_started=lambda it: it == "b"), 1)
 
     assert list(led.nodes) == ["a", "b"]
+
+
+@in_virtual_time
+async def test_without_a_pool_it_waits_for_ever_and_names_the_command(pool, caplog):
+    pool.incarnation = ""
+    leading = pool.begin()
+
+    await asyncio.sleep(600)
+
+    assert not leading.done() and pool.system.asked == []
+    assert "stator cluster init" in caplog.messages[-1]
+
+
+@in_virtual_time
+async def test_nothing_is_claimed_while_the_preparation_waits(led):
+    async def prepare():
+        raise NotYet("not prepared")
+
+    led.begin(is_alone=True, prepare=prepare)
+    await asyncio.sleep(1)
+    assert led.system.asked == []
+
+
+@pytest.mark.parametrize("copy_of, excluded", [("born", ["lost"]), ("another", [])])
+@in_virtual_time
+async def test_only_a_copy_of_this_pool_says_who_is_excluded(led, monkeypatch, copy_of, excluded):
+    await FolderCopy(led.folder, led.system, led.system.head, PoolKey()).load(copy_of)
+    monkeypatch.setattr(recoveries, "excluded_nodes", lambda _: {"lost": "pod"})
+    led.begin()
+    await asyncio.sleep(0.1)
+    assert list(led.links.hello.excluded) == excluded

@@ -17,7 +17,7 @@ from stator_node.engine.supervisor import maintenance
 from stator_node.memory import ManualClock
 from support import virtual_hosts, virtual_time
 from support.engine.split_indexes import Orders, order
-from support.small_cluster import QuietCluster, SmallCluster
+from support.small_cluster import OF_TABLES, QuietCluster, SmallCluster
 
 LEFT = Generation(1, 2)
 
@@ -31,12 +31,12 @@ def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
                 await cluster.execute("PutItem", TableName="Music", Item=item)
             leader = cluster.leader()
             wrong = next(pod for pod in cluster.pods if pod is not leader)
-            wanted = list(leader.store.cursor("items", b"", b"\xff"))
-            await cluster.until(lambda: list(wrong.store.cursor("items", b"", b"\xff")) == wanted)
+            wanted = list(leader.store.cursor("items", *OF_TABLES))
+            await cluster.until(lambda: list(wrong.store.cursor("items", *OF_TABLES)) == wanted)
             wrong.store.write([("items", wanted[3][0], None)], sync=True)
             monkeypatch.setattr(maintenance, "SCRUB_SECONDS", 0.5)
             cluster.supervisor.scrubs._scrub_at.clear()
-            await cluster.until(lambda: list(wrong.store.cursor("items", b"", b"\xff")) == wanted)
+            await cluster.until(lambda: list(wrong.store.cursor("items", *OF_TABLES)) == wanted)
             await cluster.until(lambda: not wrong.partitions[1].rebuilding)
 
     virtual_hosts.run(run())
@@ -51,7 +51,7 @@ async def test_a_part_of_one_partition_key_is_rebuilt_without_its_neighbours(cap
         part = orders.parts[1].partition_id
         leader = cluster.leader(part)
         wrong = next(pod for pod in cluster.pods if pod is not leader)
-        wanted = list(leader.store.cursor("items", b"", b"\xff"))
+        wanted = list(leader.store.cursor("items", *OF_TABLES))
         key = keys.entry_key(orders.table, orders.table.index("parts"), order(15))
         wrong.store.write([("items", key, None)], sync=True)
 
@@ -60,7 +60,7 @@ async def test_a_part_of_one_partition_key_is_rebuilt_without_its_neighbours(cap
             await cluster.ask(leading, each.partition_id, OperationCode.SCRUB, {})
 
         await cluster.until(lambda: wrong.store.get(key) and not wrong.partitions[part].rebuilding)
-        assert list(wrong.store.cursor("items", b"", b"\xff")) == wanted
+        assert list(wrong.store.cursor("items", *OF_TABLES)) == wanted
         assert caplog.text.count("is rebuilt from its peers") == 1
 
 
@@ -82,7 +82,7 @@ def test_one_difference_causes_one_rebuild_and_one_more_scrub(keeps_its_digest, 
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
             await asyncio.sleep(0.5)
             wrong = next(pod for pod in cluster.pods if pod is not cluster.leader())
-            ((key, _),) = wrong.store.cursor("items", b"", b"\xff")
+            ((key, _),) = wrong.store.cursor("items", *OF_TABLES)
             wrong.store.write([("items", key, None)], sync=True)
             for pod in cluster.pods:
                 pod.node.walker.still = partial(slowly, pod.node.walker.still)

@@ -67,7 +67,7 @@ def test_a_drained_node_that_has_gone_is_no_member_and_still_drained_when_it_ret
             await cluster.create_table()
             pod = cluster.pods[3]
             cluster.supervisor.membership.drain("n3")
-            await cluster.until(lambda: not pod.partitions)
+            await cluster.until(lambda: not cluster.view.nodes["n3"].replicas)
             assert "n3" in cluster.view.nodes  # it idles for as long as it is there
             await pod.kill()
             cluster.view.nodes["n3"].heard_at = -DEAD_SECONDS

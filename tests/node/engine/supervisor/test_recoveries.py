@@ -11,7 +11,7 @@ from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.tables.deleted import table_undeleted
 from stator_core.model.tables.table import Fill, TimeToLive
 from stator_node.engine.supervisor import record, recoveries
-from stator_node.engine.supervisor.old_record import NotYet
+from stator_node.engine.system_partition.leadership import NotYet
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.interfaces import StorageFailed

@@ -40,7 +40,7 @@ def with_commands(story):
 @with_commands
 async def test_an_unsafe_or_unclear_command_is_refused_with_its_reason(cluster, command):
     for name, members, reason in (
-        ("CLUSTER_REMOVE", {"node": "z1"}, "holds 1 replicas: drain it first"),
+        ("CLUSTER_REMOVE", {"node": "z1"}, "holds 2 replicas: drain it first"),
         ("CLUSTER_DRAIN", {"node": "n", "cancel": False}, "3 nodes are called 'n'"),
         ("CLUSTER_TRANSFER", {"subject": "1", "node": "x"}, "no node is called 'x'"),
         ("CLUSTER_SPLIT", {"subject": "1", "at": "0"}, "does not cut partition 1"),

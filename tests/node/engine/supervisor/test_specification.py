@@ -20,6 +20,10 @@ def test_a_table_and_its_index_stay_whole_until_they_know_that_they_are_deleted(
                     cluster.catalog, cluster.view, SupervisorRecord(leaving=set(leaving)), {}
                 )
                 statuses = {each.name: each.status for each in told}
-                assert statuses == {"Music": status, "Music/by-pk": status}
+                assert statuses == {
+                    "stator:system": "ACTIVE",
+                    "Music": status,
+                    "Music/by-pk": status,
+                }
 
     virtual_hosts.run(run())

@@ -16,7 +16,7 @@ from stator_node.engine.transport.links import Address
 from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
 from support.backups.restoring import Restoring
-from support.small_cluster import CONFIGURATION, Pod, SmallCluster
+from support.small_cluster import CONFIGURATION, OF_TABLES, Pod, SmallCluster
 from support.storage.slow_syncs import SlowSyncs
 from support.table_bodies import attributes, index
 
@@ -148,8 +148,8 @@ def test_a_node_that_is_gone_for_good_is_replaced_and_its_data_is_whole_again() 
             leader = cluster.leader().store
             await cluster.until(
                 lambda: (
-                    list(new.store.cursor("items", b"", b"\xff"))
-                    == list(leader.cursor("items", b"", b"\xff"))
+                    list(new.store.cursor("items", *OF_TABLES))
+                    == list(leader.cursor("items", *OF_TABLES))
                 )
             )
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
@@ -169,7 +169,7 @@ def test_a_drained_node_ends_with_nothing() -> None:
             )
             pod = next(pod for pod in cluster.pods if pod.node_id == drained)
             await cluster.until(lambda: not pod.partitions)
-            assert list(pod.store.cursor("items", b"", b"\xff")) == []
+            assert list(pod.store.cursor("items", *OF_TABLES)) == []
 
     virtual_hosts.run(run())
 
@@ -182,7 +182,7 @@ def test_a_deleted_table_leaves_nothing_on_any_node() -> None:
             await cluster.execute("DeleteTable", TableName="Music")
             await cluster.until(lambda: "Music" not in cluster.catalog.tables)
             for pod in cluster.pods:
-                assert list(pod.store.cursor("items", b"", b"\xff")) == []
+                assert list(pod.store.cursor("items", *OF_TABLES)) == []
                 assert pod.partitions == {}
             await cluster.create_table()  # The name is free again, under another identifier.
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
@@ -202,7 +202,7 @@ def test_what_the_supervisor_has_on_record_is_there_after_a_restart() -> None:
             again = Supervisor(leadership, cluster.catalog, view, cluster.clock, CONFIGURATION)
             assert again.membership.draining == {"n2"}
             assert again.observation().next_partition_id == 2
-            (table,) = again.specification().tables
+            _system, table = again.specification().tables
             assert [each.partition_id for each in table.recorded] == [1]
 
     virtual_hosts.run(run())
@@ -323,7 +323,7 @@ async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_superviso
         await asyncio.sleep(3)
 
         assert list(away.partitions) == ([] if whole_table else [1])
-        assert len([*away.node.host.store.cursor("items", b"", b"\xff")]) == (not whole_table)
+        assert len([*away.node.host.store.cursor("items", *OF_TABLES)]) == (not whole_table)
         await create_and_delete_another()
         assert list(record.read(cluster.store).deleted) == [cluster.catalog.next_identifier - 1]
 

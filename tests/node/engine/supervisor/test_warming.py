@@ -54,10 +54,8 @@ def test_the_record_forgets_the_first_partitions_of_tables_that_are_made() -> No
             assert partitions(cluster) == [4]
             await cluster.create_table("Other")
 
-            assert [len(each.recorded) for each in cluster.supervisor.specification().tables] == [
-                0,
-                1,
-            ]
+            _system, *tables = cluster.supervisor.specification().tables
+            assert [len(each.recorded) for each in tables] == [0, 1]
 
     virtual_hosts.run(run())
 

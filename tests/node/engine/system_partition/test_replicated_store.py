@@ -23,14 +23,13 @@ from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.storage_node.requests import system_requests
-from stator_node.engine.supervisor import election
 from stator_node.engine.supervisor.election import Election, Surroundings
-from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system_partition import replicated_store
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
 from stator_node.engine.system_partition.epochs import SupervisorLinks
-from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Unconfirmed
+from stator_node.engine.system_partition.leadership import Unconfirmed
+from stator_node.engine.system_partition.replicated_leadership import LOOK_SECONDS
 from stator_node.engine.system_partition.replicated_store import (
     AGAIN_SECONDS,
     BATCHES_OFFERED_MAX,
@@ -52,7 +51,7 @@ from support.cache.dax_clusters import NEW
 from support.encrypted_stores import Encryption
 from support.engine.scripted_links import LoopClock
 from support.engine.scripted_system import ANSWER_SECONDS, ScriptedSystem
-from support.small_cluster import CALLER, CLUSTER, Pod
+from support.small_cluster import CALLER, CLUSTER, Pod, give_birth
 from support.virtual_hosts import in_virtual_time
 
 
@@ -70,8 +69,10 @@ class Nodes:
         view = ClusterView(links, self.clock, "")
         for pod in self.pods:
             view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
+        if len(self.links) == 1:
+            await give_birth(view, self.pods)
         calls = PartitionCalls(view, self.clock, random.Random(2).random)
-        around = Surroundings(60.0, is_alone, is_dead=lambda _: True)
+        around = Surroundings(is_alone, is_dead=lambda _: True)
         candidate = Election(folder or MemoryItemStore(), calls, PoolKey(key), around)
         self.led.append(await asyncio.wait_for(candidate.lead(), seconds))
         return self.led[-1]
@@ -144,7 +145,7 @@ def test_the_next_leader_has_every_section_and_nothing_of_its_own_folder(monkeyp
         assert not second.store.offer([("meta", minutes[-1], b"early")], sync=False)
         await second.minutes_loaded()
         held = dict(second.store.cursor("meta", b"", b"\xff"))
-        assert held.keys() == {b"copy", *names[20:]}
+        assert held.keys() == {b"copy-of", *names[20:]}
         assert {held[name] for name in names[20:]} == {b"value"}
 
     story(tell)
@@ -270,23 +271,6 @@ def test_a_pool_key_seals_what_is_there_and_is_needed_from_then_on(tmp_path, cap
     story(tell)
 
 
-def test_a_copy_is_refused_among_nodes_that_hold_nothing(monkeypatch):
-    monkeypatch.setattr(election, "ORPHANED_SECONDS", 1.0)
-    folder = MemoryItemStore()
-
-    async def first(nodes):
-        put(await nodes.lead(folder), b"account/kept")
-
-    async def second(nodes):
-        with pytest.raises(RecordRefused, match="Put their directories back"):
-            await nodes.lead(folder)
-        assert not any(pod.partitions for pod in nodes.pods)
-
-    story(first)
-    story(second)
-    assert folder.get_from("meta", b"account/kept") == b"value"
-
-
 def test_a_cache_cluster_that_was_answered_survives_the_zone_of_its_supervisor():
     def clusters(nodes, leadership):
         role = SimpleNamespace(store=leadership.store, clock=nodes.clock, caller=CALLER)
@@ -397,7 +381,7 @@ def test_a_replaced_supervisor_copies_no_records_in_or_out():
         with pytest.raises(StoreAway, match="another supervisor leads"):
             await old._copy.load_minutes()
         with pytest.raises(StoreAway, match="another supervisor leads"):
-            await old._copy._write([], is_whole=True)
+            await old._copy.replicate({b"job/old": b"value"})
 
     story(tell)
 

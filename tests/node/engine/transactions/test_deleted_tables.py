@@ -134,7 +134,7 @@ async def kill_majority_of_home(cluster):
 async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns(monkeypatch):
     """Gateways serve it from its nodes' last reports, so a transaction may begin at any time."""
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
-    async with TwoTables(nodes=6) as cluster:
+    async with TwoTables(nodes=9) as cluster:
         await cluster.create_table(HOME)
         await cluster.create_table(AWAY)
         await asyncio.sleep(1)
@@ -156,7 +156,7 @@ async def test_a_primary_whose_majority_is_away_is_not_deleted_before_it_returns
 @in_virtual_time
 async def test_the_survivor_of_removed_nodes_keeps_a_decision_for_a_recovery(monkeypatch):
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
-    async with TwoTables(nodes=6) as cluster:
+    async with TwoTables(nodes=9) as cluster:
         await cluster.create_table(HOME)
         await cluster.create_table(AWAY)
         await asyncio.sleep(1)

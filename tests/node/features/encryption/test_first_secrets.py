@@ -18,7 +18,7 @@ from support import virtual_hosts
 from support.encrypted_stores import Encryption
 from support.encryption.sealed_pods import SealedPods
 from support.engine.rebuilding import SETTINGS
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 from support.storage.slow_syncs import SlowSyncs
 from support.table_bodies import create_body, created
 from support.virtual_time import run
@@ -100,7 +100,7 @@ def test_the_first_replicas_and_a_later_one_have_one_secret(files_from_bytes):
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
             (later,) = (pod for pod in cluster.pods if not pod.partitions)
             leader.partitions[1].propose_change(EntryKind.CONFIGURE, learner_body(later.node_id))
-            await cluster.until(lambda: later.store.cursor("items", b"", b"\xff").take(1))
+            await cluster.until(lambda: later.store.cursor("items", *OF_TABLES).take(1))
 
             assert len({it.store.key_sets.open[identifier].secret for it in cluster.pods}) == 1
 
@@ -123,7 +123,7 @@ def test_no_key_file_is_written_to_a_disk_that_hangs_because_the_loop_would_wait
             assert identifier not in hurt.store.key_sets.key_records
 
             syncs.seconds = 0
-            await cluster.until(lambda: hurt.store.cursor("items", b"", b"\xff").take(1))
+            await cluster.until(lambda: hurt.store.cursor("items", *OF_TABLES).take(1))
             assert len({it.store.key_sets.open[identifier].secret for it in cluster.pods}) == 1
 
     virtual_hosts.run(story())

@@ -88,7 +88,7 @@ def test_a_table_that_was_deleted_while_a_node_was_away_lacks_nothing() -> None:
         cluster.view.join(away.node_id, away.zone, Address("127.0.0.1", away.port))
         await cluster.until(lambda: len(cluster.view.fresh()) == 3)
         assert (await ask("GET", "pool"))["partitions"]["lacking"] == 0
-        assert needed == [0, 0, 0]
+        assert sorted(needed) == [0, 1, 1], "only for the system partition"
 
         cluster.catalog.next_identifier = 1  # As if a successor had created the table.
         assert (await ask("GET", "pool"))["partitions"]["lacking"] == 1
@@ -113,7 +113,7 @@ def test_a_node_that_lives_and_holds_replicas_is_not_given_up() -> None:
         await cluster.create_table()
         status, reason, message = await ask.refusal("DELETE", "nodes", "n1")
         assert (status, reason) == (409, "NodeHoldsReplicas")
-        assert "n1 is ALIVE and holds 1 replicas: drain it first" in message
+        assert "n1 is ALIVE and holds 2 replicas: drain it first" in message
         assert cluster.supervisor.membership.replaced == set()
 
     with_cluster(story)
@@ -121,12 +121,12 @@ def test_a_node_that_lives_and_holds_replicas_is_not_given_up() -> None:
 
 def test_a_node_that_holds_nothing_is_given_up() -> None:
     async def story(cluster: SmallCluster, ask: Asked) -> None:
-        assert (await ask("DELETE", "nodes", "n1"))["node_id"] == "n1"
-        assert cluster.supervisor.membership.replaced == {"n1"}
-        await cluster.until(lambda: "n1" not in cluster.view.nodes)
-        assert (await ask.refusal("DELETE", "nodes", "n1"))[:2] == (404, "NotFound")
+        assert (await ask("DELETE", "nodes", "n0"))["node_id"] == "n0"
+        assert cluster.supervisor.membership.replaced == {"n0"}
+        await cluster.until(lambda: "n0" not in cluster.view.nodes)
+        assert (await ask.refusal("DELETE", "nodes", "n0"))[:2] == (404, "NotFound")
 
-    with_cluster(story)
+    with_cluster(story, nodes=4)
 
 
 def test_what_is_not_known_here_is_refused_by_name() -> None:

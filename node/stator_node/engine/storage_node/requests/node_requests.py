@@ -85,7 +85,6 @@ class NodeRequests:
                 OperationCode.JOIN: self._join,
                 OperationCode.TELL_ADDRESSES: self._tell_addresses,
                 OperationCode.WITH_EPOCH: self._with_epoch,
-                OperationCode.PROPOSE_SYSTEM: self._epochs.propose,
                 OperationCode.MOVE_CLOCK: self._move_clock,
                 # `traced_requests.py` takes it before, where tracing is on.
                 OperationCode.TRACE: lambda request: request.answer(Status.UNAVAILABLE, b""),

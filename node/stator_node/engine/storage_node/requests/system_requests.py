@@ -103,7 +103,6 @@ class _SystemReplica:
             asked["epoch"],
             asked["revision"],
             of_account=any(start <= key < end for _, key, _ in writes),
-            is_whole=asked["is_whole"],
         )
         return self._change(before, after, writes)
 

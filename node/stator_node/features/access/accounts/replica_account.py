@@ -32,7 +32,7 @@ class ReplicaAccount:
     async def read(self, known: Account | None) -> Account | None:
         """Return the account, `known` itself if it is unchanged, or None if it cannot be read."""
         if not self._client.view.epoch:
-            return None  # The record has not moved in.
+            return None  # No supervisor has led yet.
         try:
             return await self._read(known)
         except StoreAway:
@@ -48,8 +48,6 @@ class ReplicaAccount:
         revision = int(known.version.removeprefix(_VERSION)) if known and is_ours else None
         page = await self._client.page(Section.ACCOUNT, known=revision, by="gateway")
         head, sealed = page.head, page.records
-        if not head.is_whole:
-            return None
         if head.account_revision == revision:
             return known
         while page.next is not None:

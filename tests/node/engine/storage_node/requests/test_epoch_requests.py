@@ -2,11 +2,9 @@
 
 from types import SimpleNamespace
 
-import orjson
-
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
-from stator_node.engine.system_partition.epochs import STEERED_SECONDS, with_epoch
+from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import OwnRequest
 from stator_node.memory import MemoryItemStore
@@ -16,9 +14,8 @@ class Host:
     """A node whose disk writes only at `make_durable`."""
 
     def __init__(self):
-        self.store, self.now, self.answers, self._waiting = MemoryItemStore(), 0.0, [], []
+        self.store, self.answers, self._waiting = MemoryItemStore(), [], []
         self.sync = SimpleNamespace(append=lambda *batch: self._waiting.append(batch))
-        self.clock = SimpleNamespace(monotonic=lambda: self.now)
         self.restart()
 
     def restart(self):
@@ -37,10 +34,6 @@ class Host:
     def obeys(self, epoch):
         body = with_epoch(epoch, OperationCode.SPLIT, b"{}")
         return self.epochs.unwrapped(self.request(OperationCode.WITH_EPOCH, body)) is not None
-
-    def propose(self, number, proposal=None):
-        body = orjson.dumps({"ballot": [number, "name"], "proposal": proposal})
-        self.epochs.propose(self.request(OperationCode.PROPOSE_SYSTEM, body))
 
 
 def test_an_earlier_epoch_and_none_are_refused_at_once_and_after_a_restart():
@@ -63,41 +56,6 @@ def test_an_epoch_is_reported_only_once_it_is_durable():
         host.make_durable()
 
         assert host.epochs.report()["epoch"] == epoch
-
-
-def test_a_promise_is_answered_only_once_it_is_durable_and_holds_after_a_restart():
-    host = Host()
-    host.propose(5)
-    assert host.answers == []
-    host.make_durable()
-    host.restart()
-
-    host.propose(4, [["a", "b", "c"], True])
-    host.make_durable()
-
-    told = [orjson.loads(body) for _, body in host.answers]
-    assert [(each["promised"][0], each["accepted"]) for each in told] == [(5, None)] * 2
-
-
-def test_no_second_system_partition_is_accepted_once_a_supervisor_has_led():
-    host = Host()
-    host.obeys(1)
-
-    host.propose(9, [["a", "b", "c"], True])
-    host.make_durable()
-
-    assert [status for status, _ in host.answers] == [Status.UNAVAILABLE]
-
-
-def test_a_supervisor_without_an_epoch_is_reported_while_it_asks_for_units():
-    host = Host()
-    host.epochs.admits(host.request(OperationCode.SPLIT))
-    assert not host.epochs.report()["is_steered"]
-
-    host.epochs.admits(host.request(OperationCode.CLAIM_UNITS))
-    assert host.epochs.report()["is_steered"]
-    host.now += STEERED_SECONDS
-    assert not host.epochs.report()["is_steered"]
 
 
 def test_a_node_reports_from_where_the_last_obeyed_command_came():

@@ -11,7 +11,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
-from support.small_cluster import FAST, SmallCluster
+from support.small_cluster import FAST, OF_TABLES, SmallCluster
 
 
 def test_a_report_tells_of_every_replica_and_of_followers_where_it_leads() -> None:
@@ -55,12 +55,12 @@ def test_a_split_moves_no_data_and_both_halves_serve() -> None:
                 item = {"pk": {"S": f"key-{number}"}}
                 await cluster.execute("PutItem", TableName="Music", Item=item)
             leader = cluster.leader()
-            before = list(leader.store.cursor("items", b"", b"\xff"))
+            before = list(leader.store.cursor("items", *OF_TABLES))
             body = {"at_hash": f"{1 << 63:017x}", "child_id": 2}
             await cluster.ask(leader.node_id, 1, OperationCode.SPLIT, body)
             await cluster.until(lambda: cluster.has_leader(1) and cluster.has_leader(2))
             for pod in cluster.pods:
-                assert list(pod.store.cursor("items", b"", b"\xff")) == before
+                assert list(pod.store.cursor("items", *OF_TABLES)) == before
             for number in range(40):
                 item = {"pk": {"S": f"key-{number}"}}
                 await cluster.execute("PutItem", TableName="Music", Item=item)
@@ -181,6 +181,6 @@ def test_a_snapshot_comes_no_faster_than_the_disk_takes_it() -> None:
             for done in held:
                 done()
             await cluster.until(lambda: not pod.partitions[1].rebuilding)
-            assert len(list(pod.store.cursor("items", b"", b"\xff"))) == 16
+            assert len(list(pod.store.cursor("items", *OF_TABLES))) == 16
 
     virtual_hosts.run(run())

@@ -37,7 +37,7 @@ class Leader:
     def write(self, epoch, revision, name=b"job/1"):
         key = records.stored_key(name)
         writes = [("items", key, records.stored_value(key, b"value"))]
-        asked = {"epoch": epoch, "revision": revision, "is_whole": True}
+        asked = {"epoch": epoch, "revision": revision}
         return self.ask(OperationCode.SYSTEM_WRITE, writes, **asked)
 
     def lease(self):

@@ -13,7 +13,7 @@ from stator_node.features.access.accounts.replica_account import ReplicaAccount
 from support.access.accounts import NUMBER, Iam
 from support.virtual_time import run
 
-HEAD = Head(1, "first", revision=7, account_revision=5, is_whole=True)
+HEAD = Head(1, "first", revision=7, account_revision=5)
 LATER = replace(HEAD, revision=8, account_revision=8)
 
 
@@ -58,11 +58,10 @@ def test_pages_are_joined_and_the_account_is_kept_until_its_revision_changes():
 @pytest.mark.parametrize(
     "pages",
     [
-        [Page(replace(HEAD, is_whole=False), {}, None)],
         [Page(HEAD, {}, "more"), Page(LATER, {}, None)],
         [Page(HEAD, {}, "more")],
     ],
-    ids=["still moving in", "changed between pages", "away between pages"],
+    ids=["changed between pages", "away between pages"],
 )
 def test_a_part_of_the_account_is_not_used(pages):
     assert run(reader_of(*pages).read(None)) is None

@@ -66,6 +66,7 @@ async def test_a_split_a_merge_and_a_new_leader_leave_no_gap_and_no_double(clust
     await it.put(KEYS, "whole")
     await split(cluster)
     await it.put(KEYS, "split")
+    await asyncio.sleep(1)  # The supervisor spreads the leaders.
     assert await freeze(cluster)
     await cluster.until(lambda: all(9 not in pod.partitions for pod in cluster.pods))
     await it.put(KEYS, "merged")
@@ -284,8 +285,7 @@ async def test_a_table_that_has_lost_its_quorum_has_the_window_of_the_store(clus
     await it.archive_manager.set_recovery(it.table, 35)
     await it.put("a", "second")
     await asyncio.sleep(3)
-    for pod in cluster.pods:
-        await pod.kill()
+    cluster.lose_tables()
     await cluster.begin_supervisor_anew()
     await asyncio.sleep(12)
     it.archive_manager.retain("p", it.table, Moment(it.window.timeline, it.window.latest), {})

@@ -8,7 +8,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from support.backups.archived_node import music
 from support.backups.archived_table import ArchivedTable
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 from support.virtual_hosts import run
 
 
@@ -27,7 +27,7 @@ async def a_cluster(stack):
 
 
 def stamps(store):
-    return [item_format.read(*each).timestamp for each in store.cursor("items", b"", b"\xff")]
+    return [item_format.read(*each).timestamp for each in store.cursor("items", *OF_TABLES)]
 
 
 @pytest.mark.parametrize("start", [one_process, a_cluster])

@@ -114,8 +114,7 @@ async def test_the_time_does_not_fall_while_partitions_have_no_leader(restarts):
         await shown_after_writing(pool, KEYS)
         await asyncio.sleep(6)
         times = [(await described(pool))[TIME]]
-        for pod in cluster.pods:
-            await pod.kill()
+        cluster.lose_tables()
         if restarts:
             await cluster.begin_supervisor_anew()
             refusal = await pool.refusal(RESTORE, TargetTableName="Copy", **LATEST)

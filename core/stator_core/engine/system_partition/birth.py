@@ -1,0 +1,55 @@
+"""A pool's birth: the one act that names its incarnation and the system partition's first nodes.
+
+An incarnation is the time of the birth and a random number, so the later of two is the greater.
+The birth takes effect with one write, on the first of its nodes. Of two births that name the same
+nodes, that node accepts one. See docs/design/birth.md.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Final
+
+from xxhash import xxh3_64_hexdigest
+
+REPLICAS: Final = 3
+_INCARNATION: Final = re.compile(r"[0-9]{8}T[0-9]{6}\.[0-9]{3}Z-[0-9a-f]{16}")
+
+
+@dataclass(frozen=True, slots=True)
+class Birth:
+    """Raises ValueError unless it has an incarnation and distinct nodes."""
+
+    incarnation: str
+    node_ids: tuple[str, ...]
+
+    def __post_init__(self) -> None:
+        if not _INCARNATION.fullmatch(self.incarnation):
+            raise ValueError(f"{self.incarnation!r} is no incarnation")
+        if not self.node_ids or len(set(self.node_ids)) < len(self.node_ids):
+            raise ValueError("a birth names some nodes, each of them once")
+
+
+def new_incarnation(now: float, random_hex: str) -> str:
+    """Return a fresh incarnation. `now` is in epoch seconds; `random_hex` has 16 digits or more."""
+    moment = datetime.fromtimestamp(now, UTC)
+    return f"{moment:%Y%m%dT%H%M%S}.{moment.microsecond // 1000:03}Z-{random_hex[-16:]}"
+
+
+def incarnation_of_migrated(cluster_id: str) -> str:
+    """Return the incarnation of a pool that had no birth. Each directory arrives at it alone."""
+    return f"00000000T000000.000Z-{xxh3_64_hexdigest(cluster_id.encode())}"
+
+
+def first_nodes(zones: Mapping[str, str]) -> tuple[str, ...]:
+    """Choose up to three of these nodes, in as many zones as possible."""
+    taken: Counter[str] = Counter()
+    ranks = {}
+    for node_id in sorted(zones):
+        ranks[node_id] = taken[zones[node_id]]
+        taken[zones[node_id]] += 1
+    return tuple(sorted(ranks, key=ranks.__getitem__)[:REPLICAS])

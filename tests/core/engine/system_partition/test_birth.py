@@ -1,0 +1,35 @@
+"""Incarnations sort by the time of their birth, and the first nodes lie in different zones."""
+
+import pytest
+
+from stator_core.engine.system_partition.birth import (
+    Birth,
+    first_nodes,
+    incarnation_of_migrated,
+    new_incarnation,
+)
+
+NAME = "20270115T080000.250Z-0123456789abcdef"
+
+
+def test_an_incarnation_keeps_its_form():
+    assert new_incarnation(1_800_000_000.25, "f" * 16 + "0123456789abcdef") == NAME
+    assert incarnation_of_migrated("cluster") == "00000000T000000.000Z-6d0af2392954722a"
+
+
+def test_a_later_birth_has_the_greater_incarnation_and_a_migrated_pool_the_least():
+    names = [new_incarnation(now, digit * 16) for now, digit in ((9.5, "f"), (10.0, "0"))]
+    assert incarnation_of_migrated("cluster") < names[0] < names[1]
+
+
+@pytest.mark.parametrize(
+    "name, nodes", [("", "abc"), (NAME + "0", "abc"), (NAME, ""), (NAME, "aab")]
+)
+def test_a_birth_needs_an_incarnation_and_distinct_nodes(name, nodes):
+    with pytest.raises(ValueError, match=r"incarnation|each of them once"):
+        Birth(name, tuple(nodes))
+
+
+def test_the_first_nodes_lie_in_as_many_zones_as_there_are():
+    assert first_nodes({"d": "z3", "a": "z1", "b": "z1", "c": "z2"}) == ("a", "c", "d")
+    assert first_nodes({"a": "z1", "b": "z1", "c": "z1", "d": "z2"}) == ("a", "d", "b")
