@@ -31,11 +31,8 @@ _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _MERGE: Final = "<<"
 # Byte-order marks, also of files that were joined, and what comes along from a web page.
 _INVISIBLE: Final = "\ufeff\u200b"
-_INVISIBLE_AT_QUOTES: Final = re.compile(
-    f'(?<=")[{_INVISIBLE}]+|(?<![{_INVISIBLE}])[{_INVISIBLE}]++(?=")'
-)
-# What JSON has only in strings, and YAML would refuse there or take for a line end.
-_NOT_IN_YAML: Final = re.compile("[\x7f-\x9f\u2028\u2029\ufffe\uffff]")
+# A string of JSON, and its colon if it is a name. Otherwise what is invisible between strings.
+_JSON_STRING: Final = re.compile(rf'"([^"\\]*(?:\\.[^"\\]*)*)"(?=(\s*+:)?)|[{_INVISIBLE}]')
 _BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILINE)
 
 
@@ -74,14 +71,26 @@ def text_of(data: bytes, file: str) -> str:
 
 def _as_yaml(text: str) -> str:
     """Return a text for YAML's parser, which reads JSON too, and knows the line of each value."""
-    if _is_json(text):
-        text = _INVISIBLE_AT_QUOTES.sub("", text)
-        text = _NOT_IN_YAML.sub(lambda sign: f"\\u{ord(sign[0]):04x}", text)
+    visible = re.sub(f"[{_INVISIBLE}]", "", text)
+    if _is_json(visible):
+        text = _JSON_STRING.sub(_yaml_string, text)
     else:
-        text = re.sub(f"[{_INVISIBLE}]", "", text)
-        text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
+        text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), visible)
     is_in_brackets = text.lstrip().startswith(("{", "["))  # Only there may tabs indent.
     return text.replace("\t", " ") if is_in_brackets else text
+
+
+def _yaml_string(found: re.Match[str]) -> str:
+    """Spell a string of JSON in ASCII, because YAML refuses or changes some other characters.
+
+    A name gets YAML's `?`, without which it must be short and on the line of its colon.
+    """
+    written, colon = found.groups()
+    if written is None:
+        return ""
+    value = json.loads(f'"{written.strip(_INVISIBLE)}"')
+    escaped = value.encode("unicode_escape").decode().replace('"', '\\"')
+    return f'? "{escaped}"' if colon else f'"{escaped}"'
 
 
 def _is_json(text: str) -> bool:
@@ -98,7 +107,7 @@ def _yaml_documents(text: str, file: str, reader: Callable[[Any], _Reader]) -> l
     except yaml.MarkedYAMLError as error:
         if "Unicode character escape" not in (error.problem or ""):
             raise
-    # JSON may have surrogate pairs, which only the slower parser takes.
+    # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
     try:
         return reader(yaml.parse(text, yaml.BaseLoader)).documents()
     except (ValueError, OverflowError):

@@ -15,12 +15,21 @@ from stator_node.documents import documents
         '{"a": "x\x7f\x80\ufffe"}',
         '{"a": "x \x85 y \u2028 z"}',
         '{"a": "x\u200by:\xa0z"}',
+        '{"a"\n:\n"b"}',
+        '{"' + "k" * 2000 + '": "b"}',
+        '{"a": "\\"\u200b\\": \\\\", "": ["", "\\u0000"]}',
         '{"<<": {"a": "b"}, "c": [null, "null", {}, []]}',
     ],
-    ids=["pairs", "controls", "line ends", "invisible", "merge"],
+    ids=["pairs", "controls", "ends", "invisible", "colon below", "long name", "quotes", "merge"],
 )
 def test_valid_json_is_read_as_json_reads_it(text):
     assert documents(text.encode(), "f") == [json.loads(text)]
+
+
+def test_a_second_byte_order_mark_changes_no_string():
+    text = '{"a": "x:\xa0y\u200bz\x85"}'
+
+    assert documents(f"\ufeff\ufeff{text}".encode(), "f") == [json.loads(text)]
 
 
 def test_a_surrogate_pair_is_read_in_json_that_was_pasted_into_yaml():
@@ -34,7 +43,6 @@ def test_a_surrogate_pair_is_read_in_json_that_was_pasted_into_yaml():
     [
         (b'{\n"a": "\\ud842"}', "half of a surrogate pair"),
         (b'# mine\na: "\\ud842"', "half of a surrogate pair"),
-        (b'{"a"\n: "b"}', "neither YAML nor JSON"),
         (b'{"a": 1,\n"a": 2}', "a is in line 1 already"),
     ],
 )
