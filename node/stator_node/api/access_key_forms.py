@@ -1,8 +1,8 @@
 """Parses access keys: lines of `ID SECRET`, or a file that one of AWS's tools has written.
 
-Called by `access_keys.py`. The first line that is no comment tells a file's form, and that form's
-library reads it. Invariants: a line that is not understood is refused with its number, and is never
-taken for a key; no message holds a secret.
+Called by `access_keys.py`. The first line that is no comment tells the form of a tool's file, and
+that form's library reads it. Invariants: a line that is not understood is refused with its number,
+and is never taken for a key; no message holds a secret.
 """
 
 from __future__ import annotations
@@ -33,13 +33,17 @@ _MEMBERS: Final = {
     "secret access key": SECRET,
     "aws_access_key_id": ID,
     "aws_secret_access_key": SECRET,
+    "awsaccesskeyid": ID,
+    "awssecretkey": SECRET,
     "aws_session_token": "SessionToken",
     "aws_credential_expiration": "Expiration",
 }
 # Without quotes an id must look like AWS's, or a note such as `Production keys` would be a key.
-_PAIR: Final = re.compile(r"(AKIA[A-Z0-9]*|[A-Z0-9]{16,})\s+(\S+)(?:\s+#.*)?")
+_ID_OF_AWS: Final = re.compile("AKI[AD][A-Z0-9]*|[A-Z0-9]{16,}")
+_PAIR: Final = re.compile(rf"({_ID_OF_AWS.pattern})\s+([^#\s]\S*)(?:\s+#.*)?")
 _QUOTED_PAIR: Final = re.compile(r'"([^"]+)"\s+"([^"]+)"(?:\s+#.*)?')
 _ID: Final = re.compile(r"\w[^/,\s]*")
+_NAME_OF_ID: Final = re.compile("access[ _]?key[ _]?id", re.IGNORECASE)
 _PROFILE: Final = re.compile(r"\[[^\[\]{]+\]")
 _DOCUMENT: Final = re.compile(r"[\[{]|---|- |\w+:(?:\s|$)")
 _VARIABLE: Final = re.compile(r"(?:export |set |\$env:)?(\w+)=(.*)", re.IGNORECASE)
@@ -76,11 +80,14 @@ def parse_file(text: str, name: str) -> dict[str, AccessKey]:
     """Parse a key file in any form. `name` is for messages. Raises AccessKeysRefused."""
     lines = _lines_of(text, name)
     first = lines[0][1] if lines else ""
+    has_pairs = any(_pair_in(line) for _, line in lines)
+    if has_pairs and not any(_NAME_OF_ID.search(line) for _, line in lines):
+        return _keys(_of_pairs(lines))  # A title such as `Keys:` or `[shop]` is the wrong line.
     if _PROFILE.match(first) or first.startswith(";"):
         return _keys(_of_profiles(text, name))
     if _DOCUMENT.match(first):
         return _keys(_of_documents(text, name))
-    if _VARIABLE.match(first) and "aws_" in text.lower():
+    if _VARIABLE.match(first) and "aws" in text.lower():
         return _keys(_of_shell(lines))
     if "access key id" in first.lower():
         return _keys(_of_table(lines))
@@ -157,7 +164,7 @@ def _of_profiles(text: str, name: str) -> Entries:
     """Read `~/.aws/credentials`. A profile without a key takes one from a role, and is left out."""
     profiles = configparser.RawConfigParser(inline_comment_prefixes=("#", ";"))
     try:
-        profiles.read_string(text)
+        profiles.read_file(map(str.strip, text.split("\n")))  # No line continues a secret.
     except (configparser.DuplicateSectionError, configparser.DuplicateOptionError) as error:
         raise AccessKeysRefused(f"{Place(name, error.lineno or 0)}: this is there twice") from None
     except configparser.MissingSectionHeaderError as error:
@@ -174,16 +181,18 @@ def _of_shell(lines: Lines) -> Entries:
     """Read the variables of one key, as `aws configure export-credentials` prints them."""
     variables: dict[str, str] = {}
     for place, line in lines:
+        lexer = shlex.shlex(line, posix=True)
+        lexer.whitespace_split, lexer.commenters = True, ""  # A # inside a word is no comment.
         try:
-            words = list(takewhile(lambda word: not word.startswith("#"), shlex.split(line)))
+            words = list(takewhile(lambda word: not word.startswith("#"), lexer))
         except ValueError:
             words = []
         found = _VARIABLE.fullmatch(" ".join(words))
         if found is None or re.search(r"[\s$`]", found[2]):
             raise AccessKeysRefused(f"{place}: not `NAME=value`, with one plain value")
-        if found[1] in variables:
+        if found[1].lower() in variables:
             raise AccessKeysRefused(f"{place}: this is there twice")
-        variables[found[1]] = found[2]
+        variables[found[1].lower()] = found[2]
     yield lines[0][0], _members_of(variables)
 
 
@@ -200,8 +209,15 @@ def _of_table(lines: Lines) -> Entries:
         header = header or cells
         if len(cells) != len(header):
             raise AccessKeysRefused(f"{place}: the header has {len(header)} columns, and not this")
-        if any(cells) and cells != header:
-            yield place, _members_of(dict(zip(header, cells, strict=True)))
+        if not any(cells) or cells == header:
+            continue
+        members = _members_of(dict(zip(header, cells, strict=True)))
+        if not _ID_OF_AWS.fullmatch(members.get(ID, "")):
+            raise AccessKeysRefused(
+                f"{place}: not a key with an id like AWS's (AKIA…). Begin a comment with #, and "
+                'write any other key into a file of lines, in quotes: "id" "secret"'
+            )
+        yield place, members
 
 
 def _members_of(named: Mapping[str, str]) -> dict[str, str]:

@@ -37,9 +37,6 @@ def test_an_entry_of_the_variable_that_is_no_key_is_refused(text):
             "AccessKey:\n  AccessKeyId: AKIA1\n  SecretAccessKey: 's/+='\n  Status: Active\n"
             "---\n- {AccessKeyId: B, SecretAccessKey: t}"
         ),
-        f"{HEADER}AKIA1,s/+=\n,\n#C,revoked\n{HEADER}B,t\n",
-        "Secret access key\tAccess key ID\ns/+=\tAKIA1\nt\tB",
-        'User name;Password;Access key ID;Secret access key;Link\nu;"p;q";AKIA1;s/+=;l\n;;B;t;l',
         (
             "; mine\n[default]\naws_access_key_id = AKIA1\naws_secret_access_key = s/+= # new\n"
             "[profile role]\nrole_arn = arn:aws:iam::1:role/r\n"
@@ -47,14 +44,34 @@ def test_an_entry_of_the_variable_that_is_no_key_is_refused(text):
             "[b again]\naws_secret_access_key=t\naws_access_key_id=B\n"
         ),
     ],
-    ids=["lines", "iam", "yaml", "console", "reordered", "spreadsheet", "credentials"],
+    ids=["lines", "iam", "yaml", "credentials"],
 )
 def test_every_form_of_a_file_gives_the_same_keys(text):
     assert parse_file(text, "keys") == BOTH
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{HEADER}AKIA1,s/+=\n,\n#C,revoked\n{HEADER}AKIA2,t\n",
+        "Access key ID\tSecret access key\nAKIA1\ts/+=\nAKIA2\tt",
+        "Secret access key\tAccess key ID\ns/+=\tAKIA1\nt\tAKIA2",
+        'User name;Password;Access key ID;Secret access key;To\nu;"p;q";AKIA1;s/+=;l\n;;AKIA2;t;l',
+    ],
+    ids=["console", "tabs", "reordered", "spreadsheet"],
+)
+def test_every_form_of_a_download_gives_the_same_keys(text):
+    assert [*parse_file(text, "keys").values()] == [BOTH["AKIA1"], AccessKey("AKIA2", "t")]
+
+
+def test_a_download_for_the_root_user_is_read():
+    text = "AWSAccessKeyId=AKIA1\nAWSSecretKey=s/+="
+
+    assert parse_file(text, "rootkey.csv") == {"AKIA1": BOTH["AKIA1"]}
+
+
 EXPORTED = (
-    '{0}AWS_ACCESS_KEY_ID=A\n{0}AWS_SECRET_ACCESS_KEY="s" # new\n{0}AWS_REGION=eu-west-1\n'
+    '{0}AWS_ACCESS_KEY_ID=A\n{0}AWS_SECRET_ACCESS_KEY="s" # Bob\'s\n{0}AWS_REGION=eu-west-1\n'
     "{0}AWS_SESSION_TOKEN=t==\n{0}AWS_CREDENTIAL_EXPIRATION=2027-01-15T08:00:00Z"
 )
 
@@ -92,12 +109,13 @@ def test_the_key_that_the_operator_makes_needs_no_quotes():
         *("Production keys", "ACCESS KEYS", "access_key_id secret_access_key", "admin hush"),
         *("// AKIA2 hush", ";AKIA2 hush", "/*", "region: us-east-1", "AKIA2: hush", "[shop]"),
         *("AWS_ACCESS_KEY_ID AKIA2", "AKIA2", "AKIA2 hush hush", '"A hush"', "=====", "a,hush"),
+        *("Keys:", "-----", "- ours", "; ours", "AKIA2 #hush"),
     ],
 )
 def test_a_stray_line_is_refused_wherever_it_stands(stray):
     with pytest.raises(AccessKeysRefused, match=r"^keys, line 3: not `ID SECRET`") as below:
         parse_file(f"# mine\nAKIA1 hush\n{stray}\n", "keys")
-    with pytest.raises(AccessKeysRefused, match=r"^keys, line \d") as above:
+    with pytest.raises(AccessKeysRefused, match=r"^keys, line 1: not `ID SECRET`") as above:
         parse_file(f"{stray}\nAKIA1 hush\n", "keys")
     assert "hush" not in f"{below.value} {above.value}"
 
@@ -105,17 +123,21 @@ def test_a_stray_line_is_refused_wherever_it_stands(stray):
 @pytest.mark.parametrize(
     "text, reason",
     [
-        (f"sep=,\n{HEADER}A,hush", "line 1: .* Begin a comment with #"),
-        (f"{HEADER}A,hush\nB,\n", "line 3: SecretAccessKey is missing"),
-        (f"{HEADER}A,hush\nhush\n", "line 3: the header has 2 columns"),
-        (f"{HEADER};A,hush\n", "line 2: an access key id begins"),
+        (f"sep=,\n{HEADER}AKIA1,hush", "line 1: .* Begin a comment with #"),
+        (f"{HEADER}AKIA1,hush\nAKIA2,\n", "line 3: SecretAccessKey is missing"),
+        (f"{HEADER}AKIA1,hush\nhush\n", "line 3: the header has 2 columns"),
+        (f"{HEADER};AKIA1,hush\n", "line 2: not a key with an id like AWS's"),
+        (f"{HEADER}AKIA1,hush\nTotal,1\n", "line 3: not a key with an id like AWS's"),
+        (f"{HEADER}AKIA1,hush\nRemember, hush\n", "line 3: not a key with an id like AWS's"),
+        ("# mine\n- AccessKeyId: ;A\n  SecretAccessKey: hush", "line 2: an access key id begins"),
         (f'{HEADER}A,"hush\n', "line 2: not CSV"),
         ("\n[a]\naws_secret_access_key=hush", "line 2: AccessKeyId is missing"),
         ("[a]\naws_access_key_id=A\nhush", "line 3: neither"),
-        ("[a]\naws_access_key_id=A\naws_secret_access_key=hush\n  note", "line 1: .* one line"),
+        ("[a]\naws_access_key_id=A\naws_secret_access_key=hush\n  note", "line 4: neither"),
         ("[a]\n" + "aws_secret_access_key=hush\n" * 2, "line 3: this is there twice"),
         ("; mine\naws_secret_access_key=hush", "line 2: `.profile.` must be above"),
         ("AWS_SECRET_ACCESS_KEY=hush\n" * 2, "line 2: this is there twice"),
+        ("AWS_ACCESS_KEY_ID=A\naws_access_key_id=B", "line 2: this is there twice"),
         ("AWS_ACCESS_KEY_ID=A\nAWS_SECRET_ACCESS_KEY=$hush", "line 2: not `NAME=value`"),
         ("AWS_ACCESS_KEY_ID=A\nAWS_SECRET_ACCESS_KEY='hush", "line 2: not `NAME=value`"),
         ("AWS_ACCESS_KEY_ID=A\nunset hush", "line 2: not `NAME=value`"),
