@@ -3096,6 +3096,10 @@ spec:
                 type: string
                 description: What the pods of this pool know each other by. It outlives the object.
                 maxLength: 64
+              incarnation:
+                type: string
+                description: The birth that the pool's data stems from.
+                maxLength: 64
               podsPerZone:
                 type: integer
                 format: int64

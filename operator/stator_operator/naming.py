@@ -19,6 +19,8 @@ CERTIFIED_LABEL: Final = (
     f"{GROUP_LABEL}/certified"  # of a Service that the pool's certificate names
 )
 CLUSTER_ANNOTATION: Final = f"{GROUP_LABEL}/cluster-id"
+# On a claim: its pool's incarnation, and the first nodes' ids until that has led.
+BIRTH_ANNOTATION: Final = f"{GROUP_LABEL}/birth"
 # What people ask for, of a pool or of one pod, by any value but `false`.
 MAINTENANCE_ANNOTATION: Final = f"{GROUP_LABEL}/maintenance"
 FENCED_ANNOTATION: Final = f"{GROUP_LABEL}/fenced"

@@ -33,7 +33,7 @@ class Exchanged(Pool):
     is_replaced = False
 
     def replace_volume(self) -> None:
-        """Give the volume up, unless that was done. No supervisor leads a new pool before that."""
+        """Give the volume up, unless that was done. The pool is not born before that."""
         if not self.is_replaced:
             self.is_replaced = True
             self.wait_until("Accepted", "False", "PodRefuses")

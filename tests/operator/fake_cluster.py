@@ -19,6 +19,7 @@ from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
 from samples.sample_pool import BODY, SETTINGS
+from stator_core.engine.system_partition.birth import incarnation_of_migrated
 from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_operator.kubernetes.applied import Applied
@@ -137,6 +138,7 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
     return {
         "cluster_id": cluster_id,
         "control": {"epoch": 1, "supervisor": "s"},
+        "incarnation": incarnation_of_migrated(cluster_id),
         "nodes": list(nodes),
         "partitions": {"total": 0, "leaderless": 0, "lacking": lacking},
         "gateways": 2,

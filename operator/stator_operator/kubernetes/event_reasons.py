@@ -38,6 +38,8 @@ EVENTS: Final[dict[str, EventType]] = {
     "PoolKeyMissing": "Warning",
     "RestoreIncomplete": "Warning",
     "ForeignVolumes": "Warning",
+    "VolumesLost": "Warning",
+    "BirthWaits": "Normal",
     "UpgradePaused": "Warning",
     "ObjectsMissing": "Warning",
     "SupervisorRefuses": "Warning",

@@ -24,6 +24,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
+from stator_core.engine.system_partition.birth import incarnation_of_migrated
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object, has_labels, is_ending, is_live
 from stator_operator.migrations.checks import CHECK, Check, plan_checks
@@ -183,7 +184,7 @@ def _checks(old: OldParts, observed: ObservedPool) -> list[Check]:
 
 
 def _labelling(pool: Pool, claim: Object, observed: ObservedPool) -> LabelClaim:
-    annotations = {}
+    annotations = {naming.BIRTH_ANNOTATION: incarnation_of_migrated(pool.cluster_id)}
     # Only the old StatefulSet shows that the spec has asked for other volumes meanwhile.
     found = observed.set_of(claim["metadata"]["labels"].get(naming.ZONE_LABEL, ""))
     if found is not None and needs_new_volumes(pool, found):

@@ -29,7 +29,7 @@ from stator_operator.kubernetes.kinds import Object, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.dropping import Dropping
 from stator_operator.pools.leaders import Leaders
-from stator_operator.pools.node_writing import request_node_change
+from stator_operator.pools.node_writing import request_birth, request_node_change
 from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.actions import (
     Action,
@@ -39,6 +39,7 @@ from stator_operator.pools.planning.actions import (
     Create,
     Delete,
     DeleteClaim,
+    GiveBirth,
     GrowClaim,
     LabelClaim,
     LowerClaim,
@@ -95,6 +96,8 @@ class Writer:
             try:
                 if isinstance(action, NodeAction):
                     refused = await request_node_change(self.supervisors, supervisor, action)
+                elif isinstance(action, GiveBirth):
+                    refused = await request_birth(self.supervisors, supervisor, action)
                 elif isinstance(action, DeleteClaim):
                     await self.dropping(key.namespace, supervisor).drop_volume(action.evidence)
                 else:

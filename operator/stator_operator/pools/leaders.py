@@ -21,6 +21,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorClient,
     SupervisorRefused,
+    is_unborn,
 )
 
 logger = logging.getLogger(__name__)
@@ -30,6 +31,7 @@ PROBE_SECONDS_MAX = 2.0
 SECOND_ANSWER_SECONDS_MAX = 0.5  # after the first answer
 PROBLEMS_SECONDS = 3.0
 UNKNOWN_EPOCH = -1
+UNBORN_EPOCH = 0  # Before a birth all supervisors listen, and any of them will do.
 
 Answer = tuple[int, str]  # epoch, host
 
@@ -166,6 +168,8 @@ class Leaders:
         try:
             facts = await self._client.ask(address, "GET", "/v1/pool", seconds=PROBE_SECONDS_MAX)
         except (SupervisorAway, SupervisorRefused) as error:
+            if is_unborn(error):
+                return UNBORN_EPOCH, address.host
             logger.debug("%s does not lead: %s", address.host, error)
             return None
         return facts["control"]["epoch"], address.host

@@ -13,6 +13,7 @@ from stator_core.json_types import Members
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.planning.actions import (
     DrainNode,
+    GiveBirth,
     GiveUpNode,
     KeepNode,
     NodeAction,
@@ -42,6 +43,21 @@ async def request_node_change(
         if refused.status == HTTPStatus.NOT_FOUND:
             return None
         return Waiting(Reason.SUPERVISOR_REFUSES, f"{text}: {refused.message}")
+    return None
+
+
+async def request_birth(
+    supervisors: Leaders, address: SupervisorAddress | None, birth: GiveBirth
+) -> Waiting | None:
+    """Ask for the birth. Return why it may not have been given; the next look shows that."""
+    assert address is not None  # Only an unborn supervisor's answer leads to a birth.
+    members = {"incarnation": birth.incarnation, "nodes": list(birth.node_ids)}
+    try:
+        await supervisors.ask(address, "PUT", "/v1/birth", members)
+    except SupervisorAway:
+        return Waiting(Reason.BIRTH_WAITS, "the supervisor has not confirmed the birth")
+    except SupervisorRefused as refused:
+        return Waiting(Reason.BIRTH_WAITS, refused.message)
     return None
 
 

@@ -120,6 +120,7 @@ class ObservedClaim:
     predates_template: bool = False  # stator.dev/former-template
     is_spare: bool = False  # stator.dev/spare
     deleted_machine: str = ""  # the only Node that could reach its volume, if that is gone
+    birth: str = ""  # stator.dev/birth
 
     @property
     def size_given(self) -> str:
@@ -215,6 +216,18 @@ class ObservedSupervisors:
 
 
 @dataclass(frozen=True, slots=True)
+class Unborn:
+    """What a supervisor says while no storage node that it hears has an incarnation.
+
+    `pods` are by the ids of those nodes. A birth may name `first_nodes`, unless it `waits`.
+    """
+
+    pods: dict[str, str]
+    first_nodes: tuple[str, ...]
+    waits: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class ObservedPool:
     """The observed state of a pool. `pods` and `claims` are those of storage pods alone.
 
@@ -252,6 +265,8 @@ class ObservedPool:
     excluded_pods: frozenset[str] = frozenset()  # where the nodes ran that a recovery excluded
     largest_partition_bytes: int = 0
     unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
+    incarnation: str | None = None  # of the supervisor that leads
+    unborn: Unborn | None = None
 
     @property
     def hears_any_node(self) -> bool:

@@ -35,6 +35,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
+    is_unborn,
     supervisor_address,
 )
 
@@ -66,6 +67,7 @@ class PoolObservation:
     supervisor: SupervisorAddress | None
     facts: Members | None  # the answer to GET /v1/pool; None: nobody answers
     lacks_service_account: bool = False
+    unborn: Members | None = None  # the answer to GET /v1/birth, if the supervisor is unborn
 
     def of_kind(self, kind: str) -> list[Object]:
         return [each for (found, _), each in self.children.items() if found == kind]
@@ -103,11 +105,11 @@ class Observer:
         wanted = naming.selector(key.name, naming.SUPERVISOR)
         pods = [it for it in children.values() if it["kind"] == "Pod" and has_labels(it, wanted)]
         supervisor = await self._leader(key.namespace, key.name, pods, secrets)
-        facts = await self._facts(supervisor)
+        facts, unborn = await self._facts(supervisor)
         if supervisor is not None and not self.supervisors.leads(supervisor):  # not any more
             supervisor = await self._leader(key.namespace, key.name, pods, secrets)
-            facts = await self._facts(supervisor)
-        return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
+            facts, unborn = await self._facts(supervisor)
+        return PoolObservation(body, children, secrets, supervisor, facts, is_missing, unborn)
 
     async def _warnings(self, key: Key, children: Children) -> Children:
         """Return the Events of storage pods that may be waiting for their volumes."""
@@ -221,14 +223,22 @@ class Observer:
         addresses = [address for each in pods if (address := _address(each, secrets))]
         return await self.supervisors.find((namespace, pool), addresses)
 
-    async def _facts(self, address: SupervisorAddress | None) -> Members | None:
+    async def _facts(
+        self, address: SupervisorAddress | None
+    ) -> tuple[Members | None, Members | None]:
+        """Return what a leader says of its pool, and what an unborn supervisor says instead."""
         if address is None:
-            return None
+            return None, None
         try:
-            return await self.supervisors.ask(address, "GET", "/v1/pool")
+            try:
+                return await self.supervisors.ask(address, "GET", "/v1/pool"), None
+            except SupervisorRefused as refused:
+                if not is_unborn(refused):
+                    raise
+                return None, await self.supervisors.ask(address, "GET", "/v1/birth")
         except (SupervisorAway, SupervisorRefused) as error:
             logger.info("nothing is known of %s: %s", address.name, error)
-            return None
+            return None, None
 
 
 def _address(pod: Object, secrets: dict[str, Object]) -> SupervisorAddress | None:

@@ -36,6 +36,7 @@ from stator_operator.pools.observation import (
     ObservedPool,
     ObservedSet,
     ObservedSupervisors,
+    Unborn,
 )
 from stator_operator.pools.planning.replace_requests import is_to_be_replaced
 from stator_operator.pools.pod_reading import (
@@ -120,6 +121,7 @@ def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | Non
         archive=_archive(facts["archive"]) if "archive" in facts else None,
         keys=_keys(facts["encryption"]) if "encryption" in facts else None,
         moving=facts["moving"],
+        incarnation=facts["incarnation"],
         partitions=facts["partitions"]["total"],
         leaderless=facts["partitions"]["leaderless"],
         excluded_pods=frozenset(facts["excluded_pods"]),
@@ -127,6 +129,14 @@ def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | Non
         unseen_kept=tuple(facts["unseen_kept"]),
         problems=tuple(map(PartProblem.from_json, facts["problems"])),
     )
+
+
+def unborn_of(pool: Pool, said: dict[str, Any] | None) -> Unborn | None:
+    """Read the answer to GET /v1/birth, unless it is of another cluster."""
+    if (own := _own_facts(pool, said)) is None:
+        return None
+    pods = {node["node_id"]: node["pod"] for node in own["nodes"]}
+    return Unborn(pods, tuple(own["first_nodes"] or ()), own["waits"])
 
 
 def _own_facts(pool: Pool, facts: dict[str, Any] | None) -> dict[str, Any] | None:
@@ -382,6 +392,7 @@ def _observed_claim(pool: Pool, claim: Object) -> ObservedClaim:
         has_other_class=_has_other_class(pool, claim),
         predates_template=naming.FORMER_TEMPLATE_ANNOTATION in annotations,
         is_spare=naming.SPARE_ANNOTATION in annotations,
+        birth=annotations.get(naming.BIRTH_ANNOTATION, ""),
     )
 
 

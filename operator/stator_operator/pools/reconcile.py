@@ -29,6 +29,7 @@ from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.planning.actions import Apply, Create, Plan, Reason, Waiting
 from stator_operator.pools.planning.auto_scaling import Memory, Scaled, scale
+from stator_operator.pools.planning.birth import plan_birth
 from stator_operator.pools.planning.inventory import (
     AUTHORITY_SECONDS,
     INVENTORY_ANNOTATION,
@@ -49,6 +50,7 @@ from stator_operator.pools.reading import (
     found_cluster_id,
     lacking_of,
     observed_pool,
+    unborn_of,
     with_deleted_machines,
     with_new_templates,
 )
@@ -66,6 +68,7 @@ from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 # While something is under way, what the supervisor knows is asked for this often.
 AGAIN_SECONDS = 5.0
+UNBORN_SECONDS = 1.0  # No object changes when a supervisor hears the last node of a new pool.
 NO_ZONES_SECONDS = 30.0
 AWAITED = ("Ready", "FullyReplicated", "StandbyReady", "Archiving", "Encrypted", "KeysAvailable")
 
@@ -143,6 +146,7 @@ class PoolReconcile:
             self.wall(),
             None if found.supervisor is None else found.supervisor.pod,
         )
+        observed = replace(observed, unborn=unborn_of(pool, found.unborn))
         observed = await self._with_machines(found, self._with_losses_as_seen(key, observed))
         observed = await self.observer.with_unheard_problems(found, observed)
         stays = None
@@ -172,6 +176,8 @@ class PoolReconcile:
             scaled = await self._scale(key, found, pool, observed, record)
         obstacle = obstacle_to_changes(pool, found)
         wanted = plan(pool, observed) if obstacle is None else Plan(waiting=(obstacle,))
+        if obstacle is None and not pool.is_in_maintenance:
+            plan_birth(pool, observed, self.wall().timestamp(), wanted)
         wanted.do(*tie_requests(found.of_kind("Pod")))
         wanted = with_release(pool, wanted, found.children, is_queued=roll.queued is not None)
         found, secrets = await self._plan_secrets(key, pool, found, observed)
@@ -203,6 +209,8 @@ class PoolReconcile:
         if observed.nodes is not None or "hasTables" in status:  # It has served.
             inventory = inventory_text(pool, observed, (*upgrading, *finalized))
             await self.writer.note(found.body, INVENTORY_ANNOTATION, inventory)
+        if observed.unborn is not None:
+            return UNBORN_SECONDS
         return AGAIN_SECONDS if _is_under_way(done, status) or not is_told else None
 
     def _rest_of_restore(self, key: Key, found: PoolObservation) -> Waiting | None:
@@ -383,7 +391,7 @@ class PoolReconcile:
         names = [kind_and_name(each.body) for each in actions if isinstance(each, Apply)]
         present = known | await self.observer.named(key.namespace, names, known)
         allowed = separate(actions, present)
-        supervisor = None if found.facts is None else found.supervisor
+        supervisor = found.supervisor if found.facts or found.unborn else None
         outcome = await self.writer.carry_out(key, allowed.actions, present, supervisor)
         done = tuple(each for each in outcome.done if not isinstance(each, Create))
         waiting = (*secrets.waiting, *wanted.waiting, *allowed.waiting, *outcome.waiting)

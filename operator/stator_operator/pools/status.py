@@ -17,7 +17,6 @@ from stator_operator.pools.observation import (
     ObservedArchive,
     ObservedPod,
     ObservedPool,
-    ObservedSupervisors,
 )
 from stator_operator.pools.planning.actions import (
     ASKED_FOR,
@@ -33,6 +32,7 @@ from stator_operator.pools.planning.actions import (
     Waiting,
 )
 from stator_operator.pools.planning.auto_scaling import Scaled
+from stator_operator.pools.planning.birth import how_to_discard, incarnation_for_status
 from stator_operator.pools.planning.encryption import encryption_conditions
 from stator_operator.pools.planning.gateways import gateway_conditions
 from stator_operator.pools.planning.scaling_record import record_status
@@ -59,7 +59,7 @@ def pool_status(
         _replicated(observed),
         _ready(pool, observed, before),
         _suspended(pool, observed),
-        *_standby(pool, observed.supervisors),
+        *_standby(pool, observed),
         *(() if pool.archive is None else (_archiving(pool.archive, observed.archive),)),
         *encryption_conditions(pool, observed),
         *(() if scaled is None else (scaled.condition,)),
@@ -78,6 +78,8 @@ def pool_status(
         "zones": zones,
         "conditions": merged(conditions, before.get("conditions", []), pool.generation, now),
     }
+    if incarnation := incarnation_for_status(pool, observed):
+        status["incarnation"] = incarnation
     if amount(least := size_given(observed)) < amount(pool.volume_size):
         status["volumeSizeMin"] = least
     if observed.partitions is not None:
@@ -107,17 +109,19 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
     }
 
 
-def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
+def _standby(pool: Pool, observed: ObservedPool) -> tuple[Condition, ...]:
     """Return the condition StandbyReady, unless the pool is to have no standby."""
     if pool.is_suspended:
         return ()
+    found = observed.supervisors
     cause = _why_not_started(found.pods)
     if found.leader is None:
         text = (
-            "no supervisor leads: they need the storage pods of two zones, or of all three if those"
-            " hold nothing, and the pool key"
+            "no supervisor leads: they need the storage pods of two zones, or of all three for a"
+            " birth, and the pool key"
         )
-        return (Condition("StandbyReady", False, "NoLeader", text + cause),)
+        way_out = how_to_discard(pool, observed)
+        return (Condition("StandbyReady", False, "NoLeader", text + cause + way_out),)
     if not any(each.serves and each.name != found.leader for each in found.pods):
         text = f"pod {found.leader} leads, and no other supervisor is ready"
         return (Condition("StandbyReady", False, "NoStandby", text + cause),)

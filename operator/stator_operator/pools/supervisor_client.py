@@ -55,6 +55,11 @@ class SupervisorAddress:
     pod: str = ""
 
 
+def is_unborn(error: SupervisorAway | SupervisorRefused) -> bool:
+    """Return whether a supervisor has said that it hears no storage node with an incarnation."""
+    return isinstance(error, SupervisorRefused) and error.reason == "Unborn"
+
+
 def supervisor_address(
     pod: Object | None, identity: Identity | None = None
 ) -> SupervisorAddress | None:

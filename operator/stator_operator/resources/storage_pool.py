@@ -186,6 +186,7 @@ class Pool:
     uid: str
     generation: int
     cluster_id: str
+    last_incarnation: str | None  # in the status
     zones: tuple[str, ...]
     zone_key: str
     pods_per_zone: int
@@ -280,6 +281,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         uid=metadata["uid"],
         generation=metadata["generation"],
         cluster_id=found_cluster_id or status.get("clusterId") or metadata["uid"],
+        last_incarnation=status.get("incarnation"),
         zones=tuple(spec["zones"]),
         zone_key=spec["zoneKey"],
         pods_per_zone=spec["podsPerZone"],

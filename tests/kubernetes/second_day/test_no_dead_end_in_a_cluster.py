@@ -61,9 +61,7 @@ def pool(running_cluster, stator_image, tmp_path_factory):
         with OperatorProcess(kubectl, namespace, folder, stator_image) as made.operator:
             made.operator.let_see_machines()
             volume = {"size": "5Gi", "storageClassName": STORAGE_CLASS}
-            # With an image of its own, the pool begins with a supervisor that has a volume.
-            running_cluster.tag(stator_image, image := f"{stator_image}-own")
-            made.make(image=image, nodeSelector=TYPO, volume=volume, replaceAfterSeconds=60)
+            made.make(nodeSelector=TYPO, volume=volume, replaceAfterSeconds=60)
             made.await_that(lambda: len(made.unscheduled()) == 3)
             made.change(nodeSelector=None)
             made.await_that(lambda: len(made.serving()) == 3)

@@ -12,6 +12,7 @@ from fake_api import refusal
 from fake_cluster import KEY, NOON, pool_body, settle
 from pool_scenes import change, condition, events, play, pool_of
 from samples.sample_pool import SETTINGS
+from stator_core.engine.system_partition.birth import incarnation_of_migrated
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import condition_of, with_cause
 from stator_operator.kubernetes.errors import ApiError
@@ -22,6 +23,7 @@ from stator_operator.migrations.short_stop import FORCE_AFTER_SECONDS, GRACE_SEC
 
 OLD, NEW = SETTINGS.image, "stator:new"
 (LABEL,) = naming.MIN_RELEASE
+ADDED = LABEL, naming.BIRTH_ANNOTATION, "incarnation"
 WORKLOADS = ("StatefulSet", "Deployment")
 STORAGE_POD = "pods", "music", "default-zone-1-0"
 PASSED = {"state": {"terminated": {"exitCode": 0, "finishedAt": NOON.isoformat()}}}
@@ -32,7 +34,7 @@ def as_of_0_5_0(value):
     if isinstance(value, list):
         return [as_of_0_5_0(each) for each in value]
     if isinstance(value, dict):
-        return {name: as_of_0_5_0(each) for name, each in value.items() if name != LABEL}
+        return {name: as_of_0_5_0(each) for name, each in value.items() if name not in ADDED}
     return value
 
 
@@ -343,6 +345,17 @@ def test_a_storage_class_that_was_changed_meanwhile_is_not_forgotten():
         await old.run(2)
         for claim in old.server.of("PersistentVolumeClaim"):
             assert naming.FORMER_TEMPLATE_ANNOTATION in claim["metadata"]["annotations"]
+
+    with_old_pool(story)
+
+
+def test_old_volumes_count_as_born_before_any_new_pod_starts():
+    async def story(old):
+        await old.run(2)
+        assert NEW not in old.images()
+        claims = (claim["metadata"] for claim in old.server.of("PersistentVolumeClaim"))
+        births = {own["annotations"].get(naming.BIRTH_ANNOTATION) for own in claims}
+        assert births == {incarnation_of_migrated("u-1")}
 
     with_old_pool(story)
 

@@ -35,7 +35,7 @@ FIXES = {
     "restore-hands-table-to-team": _fix(
         "a table changes hands",
         ("no own storage", "held table", ">restore_by_velero"),
-        ("table_specs.py", "namespace=claim.namespace,", "namespace=None,"),
+        ("operator_api/table_specs.py", "namespace=claim.namespace,", "namespace=None,"),
     ),
     "restored-table-loses-own-pool": _fix(
         "NameTaken",
@@ -72,8 +72,8 @@ FIXES = {
         "does not converge.*Deleting",
         ("no own storage", ">reinstall"),
         ("tables/plan.py", "*_retaining(observed), *leaving", "DeleteTable(evidence), *leaving"),
-        ("table_specs.py", 'elif present.shown_status == "DELETING":', "else:"),
-        ("table_specs.py", "if is_late and ", "if False and "),
+        ("operator_api/table_specs.py", 'elif present.shown_status == "DELETING":', "else:"),
+        ("operator_api/table_specs.py", "if is_late and ", "if False and "),
     ),
 }
 

@@ -177,6 +177,14 @@ class GiveUpNode:
     node_id: str
 
 
+@dataclass(frozen=True, slots=True)
+class GiveBirth:
+    """Have a supervisor create the pool on these very nodes."""
+
+    incarnation: str
+    node_ids: tuple[str, ...]
+
+
 # What is done to objects of Kubernetes, and what to the nodes that run in them.
 ObjectAction = (
     Apply
@@ -194,7 +202,7 @@ ObjectAction = (
     | StopPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode
-Action = ObjectAction | NodeAction | DeleteClaim
+Action = ObjectAction | NodeAction | DeleteClaim | GiveBirth
 
 
 class Reason(StrEnum):
@@ -202,6 +210,7 @@ class Reason(StrEnum):
 
     # These end by themselves.
     PODS_START = "PodsStart"
+    BIRTH_WAITS = "BirthWaits"
     RESTARTS_WAIT = "RestartsWait"
     REPLACEMENT_WAITS = "ReplacementWaits"
     SCALE_IN_WAITS = "ScaleInWaits"
@@ -241,12 +250,14 @@ class Reason(StrEnum):
     SUPERVISOR_REFUSES = "SupervisorRefuses"
     UPGRADE_REFUSED = "UpgradeRefused"
     VOLUME_TOO_SMALL = "VolumeTooSmall"
+    VOLUMES_LOST = "VolumesLost"
     ZONES_UNKNOWN = "ZonesUnknown"
 
 
 PASSING = frozenset(
     {
         Reason.PODS_START,
+        Reason.BIRTH_WAITS,
         Reason.RESTARTS_WAIT,
         Reason.REPLACEMENT_WAITS,
         Reason.SCALE_IN_WAITS,

@@ -33,7 +33,7 @@ from stator_operator.pools.planning.migration import Migration
 from stator_operator.pools.planning.replacement import plan_replacement, plan_successions
 from stator_operator.pools.planning.restarts import plan_restart
 from stator_operator.pools.planning.scale_in import plan_scale_in
-from stator_operator.pools.planning.sets import is_foreign, plan_set, pods_for_now
+from stator_operator.pools.planning.sets import is_foreign, plan_set, pods_to_have
 from stator_operator.pools.planning.spares import report_crowding
 from stator_operator.pools.planning.stuck_pods import plan_stuck_pods
 from stator_operator.pools.planning.supervisors import plan_supervisors
@@ -61,7 +61,7 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
     for zone in interim.zones:
         if not is_foreign(pool, observed.set_of(zone)):
             plan_scale_in(interim, zone, observed, draft, migration.drained_claim)
-        plan_set(pool, zone, pods_for_now(interim, zone, observed, draft), observed, draft)
+        plan_set(pool, zone, pods_to_have(interim, zone, observed), observed, draft)
     plan_supervisors(pool, observed, draft)
     if not pool.is_suspended:
         is_busy = plan_stuck_pods(interim, observed, draft)

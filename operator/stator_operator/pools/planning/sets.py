@@ -181,33 +181,6 @@ def pods_to_have(pool: Pool, zone: str, observed: ObservedPool) -> int:
     return max(pool.pods_in(zone), _pods_that_stay(zone, observed))
 
 
-def pods_for_now(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> int:
-    """Return `pods_to_have`, but add no pod while an absent volume may have the last copy.
-
-    Empty pods in three zones look like a new pool to a supervisor that has never led.
-    """
-    wanted, present = pods_to_have(pool, zone, observed), observed.set_of(zone)
-    there = max(0 if present is None else present.pods, _pods_that_stay(zone, observed))
-    if wanted <= there or observed.nodes is not None or pool.is_suspended:
-        return wanted
-    if (absent := next((it for it in observed.claims if _is_absent(it, observed)), None)) is None:
-        return wanted
-    draft.wait(
-        Reason.SUPERVISOR_AWAY,
-        f"zone {zone} gets no further pod while no supervisor answers and pod {absent.pod_name}"
-        f" is down, because its volume may have the pool's last copy: start that pod, or give the"
-        f" volume up by deleting claim {absent.name} and then the pod",
-    )
-    return there
-
-
-def _is_absent(claim: ObservedClaim, observed: ObservedPool) -> bool:
-    if claim.is_unprovided or claim.is_ending or is_released(claim, observed):
-        return False
-    pod = observed.pod_called(claim.pod_name)
-    return pod is None or not pod.is_started or pod.is_ending or pod.lost_seconds is not None
-
-
 def _pods_that_stay(zone: str, observed: ObservedPool) -> int:
     claims = [each for each in observed.claims if each.zone == zone]
     staying = [each.ordinal for each in claims if not is_released(each, observed)]

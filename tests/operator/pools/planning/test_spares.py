@@ -75,28 +75,6 @@ def test_spares_are_bounded_while_no_volume_of_a_zone_can_be_mounted():
     assert (len(world.cluster.claims), world.deleted_volumes) == (3 + SPARES_MAX, [])
 
 
-@pytest.mark.parametrize(
-    "change",
-    [
-        {},
-        {"volume": {"size": "10Gi", "storageClassName": "zonal"}},
-        {"podsPerZone": 2},
-        {"zones": ["zone-2", "zone-3", "zone-4"]},
-    ],
-    ids=["spare", "class", "pods", "zone"],
-)
-def test_no_empty_pod_is_added_beside_what_may_be_the_last_copy(change):
-    world = drained(replaceAfterSeconds=60)
-    cluster, world.replicas.facts = world.cluster, lambda _: None
-    before = set(cluster.claims)
-    world.change(**change)
-
-    world.run(30)
-
-    assert set(cluster.claims) == before
-    assert any(f"deleting claim data-{POD}" in each.message for each in world.waiting)
-
-
 def test_a_replacement_that_waits_for_a_supervisor_names_the_other_way():
     world = drained()
     world.replicas.facts = lambda _: None
