@@ -1,8 +1,7 @@
-"""Two nodes and the supervisor lose their directories, and their replacements start first."""
+"""Two nodes and the supervisor lose their directories. The third keeps its items."""
 
 import re
 import shutil
-import time
 
 import pytest
 
@@ -14,41 +13,123 @@ ITEMS = 40
 LEADS = "Stator supervisor is ready"
 *LOST, SURVIVOR = separate.ZONES
 
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(300)]
 
-@pytest.mark.thorough
-@pytest.mark.timeout(300)
-def test_the_last_survivor_keeps_its_items_however_late_it_returns(tmp_path, capsys):
-    def stator(*words):
-        commands.run([*words, f"--endpoint-url={gateway.url}"])
-        return "".join(capsys.readouterr())
 
-    pods = separate.Pods(tmp_path)
+@pytest.fixture
+def pods(tmp_path):
+    """Nothing runs, and only the survivor's directory is left."""
+    made = separate.Pods(tmp_path)
     try:
         for zone in separate.ZONES:
-            pods.start_node(zone)
-        pods.start_supervisor()
-        client = separate.client_of(pods.start_gateway())
+            made.start_node(zone)
+        made.start_supervisor()
+        client = separate.client_of(made.start_gateway())
         separate.create_music(client)
         for number in range(ITEMS):
             surely(separate.put, client, str(number))
-        wait_for(lambda: pods.is_whole() or None, "every replica has every item")
-        pods.end()
+        wait_for(lambda: made.is_whole() or None, "every replica has every item")
+        made.end()
         for name in (*LOST, "steering"):
             shutil.rmtree(tmp_path / name)
-
-        for zone in LOST:
-            pods.start_node(zone, awaited="/started")
-        supervisor = pods.start_supervisor(awaited="/started")
-        time.sleep(70)  # longer than any wait of the election, but that for a dead node
-        assert LEADS not in supervisor.written
-        assert "another may have the last copy" in supervisor.written
-
-        pods.start_node(SURVIVOR, awaited="/started")
-        gateway = pods.start_gateway(awaited="/started")
-        plan = wait_for(lambda: re.search(r"--confirm (\w+)", stator("recover")), "a plan", 60)
-        stator("recover", "--confirm", plan[1])
-        wait_for(lambda: LEADS in supervisor.written or None, "the supervisor leads", 60)
-        scan = separate.client_of(gateway).scan
-        assert surely(scan, TableName="Music", ConsistentRead=True)["Count"] == ITEMS
+        yield made
     finally:
-        pods.end()
+        made.end()
+
+
+@pytest.fixture
+def stator(capsys):
+    def run(*words):
+        return commands.run(list(words)), "".join(capsys.readouterr())
+
+    return run
+
+
+def init(pods, stator):
+    return stator("cluster", "init", f"--cluster-id={separate.CLUSTER_ID}", pods.node_seeds)
+
+
+def wait_until_it_says(process, words):
+    wait_for(lambda: words in process.written or None, words, 60)
+
+
+def recover_and_count(pods, stator):
+    gateway = pods.start_gateway(awaited="/started")
+    recover = "recover", f"--endpoint-url={gateway.url}"
+    plan = wait_for(lambda: re.search(r"--confirm (\w+)", stator(*recover)[1]), "a plan", 60)
+    stator(*recover, "--confirm", plan[1])
+    wait_until_it_says(pods.supervisor, LEADS)
+    return surely(separate.client_of(gateway).scan, TableName="Music", ConsistentRead=True)["Count"]
+
+
+def test_no_pool_is_born_beside_a_survivor_that_starts_first(pods, stator):
+    for zone in (SURVIVOR, *LOST):
+        pods.start_node(zone, awaited="/started")
+    pods.start_supervisor(awaited="/started")
+
+    code, said = init(pods, stator)
+
+    assert code == 1 and "run `stator recover`" in said
+    assert recover_and_count(pods, stator) == ITEMS
+
+
+def test_three_empty_nodes_wait_for_a_survivor_that_starts_last(pods, stator, tmp_path):
+    (tmp_path / SURVIVOR).rename(tmp_path / "aside")
+    for zone in separate.ZONES:
+        pods.start_node(zone)
+    supervisor = pods.start_supervisor(awaited="/started")
+    wait_until_it_says(supervisor, "no storage node that answers belongs to a pool")
+
+    pods.nodes[SURVIVOR].kill()
+    shutil.rmtree(tmp_path / SURVIVOR)
+    (tmp_path / "aside").rename(tmp_path / SURVIVOR)
+    pods.start_node(SURVIVOR, awaited="/started")
+
+    assert LEADS not in supervisor.written
+    assert recover_and_count(pods, stator) == ITEMS
+
+
+def test_a_pool_that_was_born_meanwhile_leaves_the_survivor_alone(pods, stator, tmp_path):
+    (tmp_path / SURVIVOR).rename(tmp_path / "aside")
+    for zone in separate.ZONES:
+        pods.start_node(zone)
+    assert init(pods, stator)[0] == 0
+    supervisor = pods.start_supervisor()
+    client = separate.client_of(pods.start_gateway())
+    separate.create_music(client)  # It has the identifiers of the survivor's table.
+
+    pods.nodes[SURVIVOR].kill()
+    shutil.rmtree(tmp_path / SURVIVOR)
+    (tmp_path / "aside").rename(tmp_path / SURVIVOR)
+    survivor = pods.start_node(SURVIVOR, awaited="/started")
+    for process in (supervisor, survivor):
+        wait_until_it_says(process, "these are two pools, and each is left alone")
+    surely(separate.put, client, "of the new pool")
+    later = separate.client_of(pods.start_gateway())
+    assert surely(later.scan, TableName="Music", ConsistentRead=True)["Count"] == 1
+
+    pods.end()
+    for zone in LOST:
+        shutil.rmtree(tmp_path / zone)
+    for zone in separate.ZONES:
+        pods.start_node(zone, awaited="/started")
+    pods.start_supervisor(awaited="/started")  # Its directory is a copy of the other pool's.
+    assert recover_and_count(pods, stator) == ITEMS
+
+
+def test_a_running_gateway_and_supervisor_end_when_a_later_pool_is_born(pods, stator, tmp_path):
+    survivor = pods.start_node(SURVIVOR, awaited="/started")
+    running = pods.start_supervisor(awaited="/started"), pods.start_gateway(awaited="/started")
+    wait_until_it_says(running[0], "the system partition has no leader")
+    survivor.kill()
+    shutil.rmtree(tmp_path / SURVIVOR)
+    for zone in separate.ZONES:
+        pods.start_node(zone)
+
+    assert init(pods, stator)[0] == 0
+
+    for process in running:
+        wait_until_it_says(process, "a pool of a later incarnation answers")
+        assert process.process.wait(30) == 1
+    pods.start_supervisor()
+    assert separate.client_of(pods.start_gateway()).list_tables()["TableNames"] == []

@@ -10,7 +10,7 @@ from functools import partial
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.server import OwnRequest
 from support import virtual_hosts
-from support.small_cluster import FAST, SmallCluster
+from support.small_cluster import FAST, OF_TABLES, SmallCluster
 
 SETTINGS = replace(
     FAST,
@@ -107,8 +107,8 @@ def applied(pod):
 
 
 def content(pod):
-    families = "items", "indexes", "changes", "expiries"
-    return [entry for family in families for entry in pod.store.cursor(family, b"", b"\xff")]
+    others = (pod.store.cursor(it, b"", b"\xff") for it in ("indexes", "changes", "expiries"))
+    return [entry for found in (pod.store.cursor("items", *OF_TABLES), *others) for entry in found]
 
 
 @asynccontextmanager

@@ -22,25 +22,25 @@ RETRY_SECONDS: Final = 120.0  # before a supervisor that did no better is tried 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """A supervisor's health. One of an older version reports nothing, and counts as healthy.
+    """A supervisor's health.
 
     `has_key`: its pool key opens the account. `disk`: what is wrong with its disk, if anything.
     `is_unreached`: gateways could not reach it when it last led. `nodes`: the storage nodes that it
     has links to.
     """
 
-    name: str = ""
+    name: str
     has_key: bool = True
     disk: str = ""
     is_unreached: bool = False
-    nodes: frozenset[str] | None = None
+    nodes: frozenset[str] = frozenset()
 
     def to_json(self) -> dict[str, Any]:
-        return asdict(self) | {"nodes": None if self.nodes is None else sorted(self.nodes)}
+        return asdict(self) | {"nodes": sorted(self.nodes)}
 
 
 def from_json(members: Mapping[str, Any]) -> Candidate:
-    nodes = None if members["nodes"] is None else frozenset(members["nodes"])
+    nodes = frozenset(members["nodes"])
     said = members["name"], members["has_key"], members["disk"], members["is_unreached"]
     return Candidate(*said, nodes)
 
@@ -53,7 +53,7 @@ class Pool:
     voters: Set[str]
 
     def has_majority(self, of: Candidate) -> bool:
-        return of.nodes is None or 2 * len(of.nodes & self.voters) > len(self.voters)
+        return 2 * len(of.nodes & self.voters) > len(self.voters)
 
     def better(self, own: Candidate, others: Iterable[Candidate]) -> list[Candidate]:
         rank = self._rank(own)
@@ -65,11 +65,11 @@ class Pool:
             return own.disk
         if own.is_unreached and self.has_majority(own):
             return "no gateway reaches it"
-        missing = ", ".join(sorted(self.nodes - (own.nodes or frozenset())))
+        missing = ", ".join(sorted(self.nodes - own.nodes))
         return f"it does not reach the storage nodes {missing}"
 
     def _rank(self, of: Candidate) -> tuple[bool, bool, bool, bool, int]:
-        reached = len(of.nodes & self.nodes) if of.nodes else 0
+        reached = len(of.nodes & self.nodes)
         return of.has_key, not of.disk, self.has_majority(of), not of.is_unreached, reached
 
 
@@ -88,12 +88,9 @@ class Candidates:
         self._heard = {name: each for name, each in heard if now - each[0] <= PRESENT_SECONDS}
         return [candidate for _, candidate in self._heard.values()]
 
-    def note_read(self, by: str | None, now: float) -> None:
-        """Note that a "gateway" or "supervisor" has read the account.
-
-        Older versions do not say which.
-        """
-        if by == "gateway" or (by is None and all(each.name for each in self.present(now))):
+    def note_read(self, by: str, now: float) -> None:
+        """Note who has read the account. A "gateway" does so only while it has no supervisor."""
+        if by == "gateway":
             self._gateway_at = now
 
     def gateway_waits(self, now: float) -> bool:

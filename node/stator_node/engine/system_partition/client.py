@@ -72,8 +72,8 @@ class SystemClient:
             "candidate": candidate and candidate.to_json(),
         }
         head, members, _ = await self._ask(OperationCode.SYSTEM_LEASE, asked)
-        others = [candidates.from_json(each) for each in members.get("candidates", ())]
-        waits = members.get("gateway_waits", False)
+        others = [candidates.from_json(each) for each in members["candidates"]]
+        waits = members["gateway_waits"]
         return LeaseState(head, members["is_free"], members["renewals"], others, waits)
 
     async def claim(self, supervisor: str, after: int, epoch: int, *, at_once: bool) -> Head:

@@ -8,8 +8,7 @@
     SYSTEM_WRITE   {"epoch", "revision"}, writes                -> {"head"}
     SYSTEM_READ    {"section", "start", "known", "by"}          -> {"head", "next"}, records
 
-Each may be sent twice. The head that comes back says whether it was done. Releases lack the last
-member of both requests, and the last two of the lease's answer (`system_partition/candidates.py`).
+Each may be sent twice. The head that comes back says whether it was done.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from stator_core.engine.system_partition.candidates import (
 
 POOL = Pool({"n1", "n2", "n3", "n4"}, {"n1", "n2", "n3"})
 WELL = Candidate("well", nodes=frozenset(POOL.nodes))
-OF_A_RELEASE = Candidate()
+OTHER = replace(WELL, name="other")
 HURTS = {
     "its disk hangs": {"disk": "its disk hangs"},
     "no gateway reaches it": {"is_unreached": True},
@@ -41,7 +41,6 @@ def test_a_hurt_leader_resigns_after_its_patience_and_only_for_a_better_one(reas
     for others in ([], [replace(own, name="alike")], [replace(WELL, has_key=False)]):
         assert not any(reasons(own, others))
     assert not any(reasons(WELL, [own]))
-    assert any(reasons(own, [OF_A_RELEASE])) == (not reason.endswith("n4"))
 
 
 def test_its_own_earlier_look_and_nodes_that_were_given_up_do_not_count():
@@ -66,34 +65,25 @@ def test_a_leader_does_not_resign_for_one_that_is_better_only_half_of_the_time()
 
 def test_one_that_has_not_taken_the_lease_is_tried_again_only_much_later():
     resigning = Resigning()
-    assert any(reasons(FULL, [OF_A_RELEASE], resigning))
+    assert any(reasons(FULL, [OTHER], resigning))
 
-    assert not any(reasons(FULL, [OF_A_RELEASE], resigning, RETRY_SECONDS - 1))
-    assert any(reasons(FULL, [OF_A_RELEASE], resigning, RETRY_SECONDS + 1))
-    assert any(reasons(FULL, [OF_A_RELEASE, WELL], resigning, RETRY_SECONDS + 2))
+    assert not any(reasons(FULL, [OTHER], resigning, RETRY_SECONDS - 1))
+    assert any(reasons(FULL, [OTHER], resigning, RETRY_SECONDS + 1))
+    assert any(reasons(FULL, [OTHER, WELL], resigning, RETRY_SECONDS + 2))
 
 
 def test_a_candidate_that_falls_silent_is_forgotten():
     heard = Candidates()
-    for each in (FULL, OF_A_RELEASE):
+    for each in (FULL, OTHER):
         heard.note(candidates.from_json(each.to_json()), 10.0)
 
-    assert heard.present(10.0 + PRESENT_SECONDS) == [FULL, OF_A_RELEASE]
+    assert heard.present(10.0 + PRESENT_SECONDS) == [FULL, OTHER]
     assert heard.present(10.1 + PRESENT_SECONDS) == []
 
 
-@pytest.mark.parametrize(
-    "by, standby, waits",
-    [
-        ("gateway", OF_A_RELEASE, True),
-        ("supervisor", WELL, False),
-        (None, WELL, True),
-        (None, OF_A_RELEASE, False),  # That one reads the account too.
-    ],
-)
-def test_a_gateway_that_reads_the_account_itself_lacks_a_supervisor(by, standby, waits):
+@pytest.mark.parametrize("by, waits", [("gateway", True), ("supervisor", False)])
+def test_a_gateway_that_reads_the_account_itself_lacks_a_supervisor(by, waits):
     heard = Candidates()
-    heard.note(standby, 10.0)
     heard.note_read(by, 10.0)
 
     assert heard.gateway_waits(10.0 + WAITING_SECONDS) == waits
@@ -101,7 +91,9 @@ def test_a_gateway_that_reads_the_account_itself_lacks_a_supervisor(by, standby,
 
 
 def test_half_of_the_voters_are_no_majority():
-    assert not Pool(POOL.nodes, POOL.nodes).has_majority(Candidate(nodes=frozenset({"n1", "n2"})))
+    assert not Pool(POOL.nodes, POOL.nodes).has_majority(
+        Candidate("a", nodes=frozenset({"n1", "n2"}))
+    )
 
 
 def test_the_reason_is_what_the_other_does_better():

@@ -49,6 +49,7 @@ PLACES_THAT_MAY = {
     # After a start: the replicas' records, entries that were not applied, and the first sizes.
     "engine/replicas/replica_host.py:start",
     "raft/log.py:take_committed",
+    "engine/storage/log_store.py:compact",  # the term of one entry from before the start
     "engine/storage_node/partition_load.py:_take_up",
     FIRST_DESCRIPTION := "engine/tables/statistics.py:_sample",
     # A new leader's locks, and a lock that a request meets.

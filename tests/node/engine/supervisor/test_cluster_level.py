@@ -2,9 +2,11 @@
 
 import asyncio
 
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL
 from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.supervisor.cluster_level import RETRY_SECONDS, first_level
+from stator_node.engine.transport.links import NOT_SENT
 from stator_node.interfaces import StorageFailed
 from support.engine.upgraded_cluster import old_gateway, stored_levels, upgraded
 from support.virtual_hosts import in_virtual_time
@@ -63,13 +65,18 @@ async def test_an_old_gateway_an_old_node_and_a_silent_node_are_named(monkeypatc
 @in_virtual_time
 async def test_a_successor_finishes_what_no_node_has_heard_of(monkeypatch):
     async with upgraded(monkeypatch) as cluster:
-        for pod in cluster.pods:
-            await pod.kill()
-        await cluster.supervisor.level.raise_to(5)
-        await cluster.begin_supervisor_anew()
-        assert stored_levels(cluster) == [4, 4, 4]
-        for pod in cluster.pods:
-            await pod.start()
+        ask = cluster.links.ask
+
+        def lose_raises(*asked):
+            if asked[2] is OperationCode.RAISE_FORMAT_LEVEL:
+                return asked[6](*NOT_SENT)
+            return ask(*asked)
+
+        with monkeypatch.context() as losing:
+            losing.setattr(cluster.links, "ask", lose_raises)
+            await cluster.supervisor.level.raise_to(5)
+            await cluster.begin_supervisor_anew()
+            assert stored_levels(cluster) == [4, 4, 4]
         await asyncio.sleep(RETRY_SECONDS)
         await cluster.until(lambda: stored_levels(cluster) == [5, 5, 5])
 

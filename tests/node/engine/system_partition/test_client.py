@@ -28,9 +28,10 @@ def test_it_needs_links_to_more_than_half_of_the_voters(voters, linked, has_majo
 
 
 @in_virtual_time
-async def test_a_candidate_is_sent_as_json_and_a_releases_answers_are_understood():
+async def test_a_candidate_is_sent_as_json_and_the_answers_are_understood():
     key, own = records.stored_key(b"job/1"), Candidate("own", nodes=frozenset("a"))
     told = {"head": Head().to_json(), "is_free": True, "renewals": 3, "next": None}
+    told |= {"candidates": [], "gateway_waits": False}
     calls = ScriptedCalls(
         lambda *_: messages.encode(told, [("items", key, records.stored_value(key, b"value"))])
     )

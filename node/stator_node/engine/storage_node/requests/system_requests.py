@@ -10,7 +10,7 @@ from typing import Final
 
 from stator_core.engine.system_partition import candidates, records
 from stator_core.engine.system_partition import head as system_head
-from stator_core.engine.system_partition.candidates import Candidate, Candidates
+from stator_core.engine.system_partition.candidates import Candidates
 from stator_core.engine.system_partition.head import HEAD_KEY, Head, Lease
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section
 from stator_core.model.formats import item_format
@@ -61,9 +61,8 @@ class _SystemReplica:
             (self._lease.release if asked["releases"] else self._lease.renew)(*self._now())
         is_free = self._lease.is_free(head, *self._now())
         now, others = self._clock.monotonic(), self._candidates
-        if not asked["epoch"]:
-            said = asked.get("candidate")
-            others.note(Candidate() if said is None else candidates.from_json(said), now)
+        if asked["candidate"] is not None:
+            others.note(candidates.from_json(asked["candidate"]), now)
         told = {
             "is_free": is_free,
             "renewals": self._lease.renewals,
@@ -74,7 +73,7 @@ class _SystemReplica:
 
     def read(self, body: bytes) -> Answer:
         asked, head = messages.decode(body)[0], self._applied()
-        self._candidates.note_read(asked.get("by"), self._clock.monotonic())
+        self._candidates.note_read(asked["by"], self._clock.monotonic())
         start, end = records.bounds(asked["section"])
         found: list[StoredWrite] = []
         size, following = 0, None

@@ -28,6 +28,7 @@ class Leader:
         self.apply()
 
     def ask(self, code, writes=(), **members):
+        members.setdefault("candidate", None)
         return as_pending(self._operations[code](messages.encode(members, writes)))
 
     def claim(self, epoch, at_once=False):
