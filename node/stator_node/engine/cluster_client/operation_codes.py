@@ -25,8 +25,7 @@ class OperationCode(IntEnum):
     READ_TOGETHER = 14
     IS_SETTLED = 15
     WRITE_ONCE = 16
-    FILL = 20  # these four: `jobs/item_sinks.py`
-    IS_INDEXED = 21
+    IS_INDEXED = 21  # these three: `jobs/item_sinks.py`
     LOAD = 22
     BULK_PUT = 23
     PLAIN_PUT = 24  # bodies of these two: `operations/plain.py`

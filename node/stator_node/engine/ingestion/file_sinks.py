@@ -47,7 +47,6 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-RUNS: Final = "runs"  # in the report of every node that answers these requests
 INGESTED: Final = b"ingested"
 TABLE_BYTES_MIN = 32 << 20  # The log takes a smaller table faster than workers start.
 RUN_BYTES = 32 << 20

@@ -34,7 +34,7 @@ from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.sources import LedPartitions, LedReplicas
 from stator_node.engine.ingestion.file_receiver import FileReceiver
-from stator_node.engine.ingestion.file_sinks import RUNS, ClusterFileSink
+from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.ingestion.ingest_entries import IngestEntries
 from stator_node.engine.quorum_recovery.requests import RecoveryRequests
 from stator_node.engine.replicas.peer_contact import PeerContact
@@ -315,7 +315,6 @@ class Node:
         writes = OperationCode.RUN_TICKET, OperationCode.RUN_INGEST
         self.items.register(RequestKinds(entries.requests_of, writes=writes))
         self.requests.register({OperationCode.RUN_STAGE: receiver.receive})
-        self.requests.reported[RUNS] = lambda: 1
         self.run(entries.run)
         self.background.append(when_cancelled(receiver.stop))
         return ClusterFileSink(self.partition_calls, receiver.hand_over)

@@ -29,7 +29,7 @@ COMMANDS: Final = _AT_ONCE | {
     *(OperationCode.TRANSFER_LEADER, OperationCode.ADD_LEARNER, OperationCode.CHANGE_MEMBERS),
     *(OperationCode.SPLIT, OperationCode.FREEZE, OperationCode.TAKE_OVER),
     *(OperationCode.REFUSE_MERGE, OperationCode.THAW, OperationCode.SCRUB),
-    *(OperationCode.REBUILD, OperationCode.TABLES_GONE, OperationCode.FILL),
+    *(OperationCode.REBUILD, OperationCode.TABLES_GONE),
     *(OperationCode.ARCHIVE_CUT, OperationCode.ARCHIVE_SLICE, OperationCode.ARCHIVE_PROGRESS),
     *(OperationCode.TASK, OperationCode.TRIGGERS, OperationCode.RAISE_FORMAT_LEVEL),
 }

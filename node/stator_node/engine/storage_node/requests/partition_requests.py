@@ -98,7 +98,7 @@ OF_CLIENTS: Final = frozenset(NAMES) | {
 OF_BACKGROUND: Final = frozenset(
     (
         *(OperationCode.INDEX_WRITE, OperationCode.REPLICATE),
-        *(OperationCode.BULK_PUT, OperationCode.LOAD, OperationCode.FILL),
+        *(OperationCode.BULK_PUT, OperationCode.LOAD),
     )
 )
 OF_PAGES: Final = frozenset((OperationCode.QUERY, OperationCode.SCAN))
