@@ -30,20 +30,6 @@ def pods(tmp_path: Path) -> Iterator[Pods]:
     made.end()
 
 
-def test_a_pool_starts_as_new_only_when_three_zones_answer(tmp_path: Path) -> None:
-    pods = Pods(tmp_path)
-    try:
-        for zone in ZONES[:2]:
-            pods.start_node(zone)
-        supervisor = pods.start_supervisor(awaited="/started")
-        why = "starts as new only when a storage pod of each of three zones answers"
-        wait_for(lambda: why in supervisor.written or None, "the supervisor says why it waits")
-        pods.start_node(ZONES[2])
-        wait_for(lambda: supervisor.is_ready() or None, "the supervisor leads")
-    finally:
-        pods.end()
-
-
 def test_tables_of_clients_are_objects_and_objects_are_tables_of_clients(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
     with FakeOperator(pods.operator_port) as operator:

@@ -50,13 +50,13 @@ async def reason(kept, kind, type_="Succeeded"):
     return condition_of(await kept.look(kind), type_)["reason"]
 
 
-def as_earlier_release(kept):
-    """The supervisor knows no records until `del kept.supervisor.ask`."""
+def without_room(kept):
+    """The supervisor stores no records until `del kept.supervisor.ask`."""
     usual = kept.supervisor.ask
 
     async def ask(address, method, path, *more, **options):
-        if path.startswith("/v1/objects"):
-            raise SupervisorRefused(404, "NotFound", path)
+        if path.startswith("/v1/objects") and method != "GET":
+            raise SupervisorRefused(409, "NoRoom", path)
         return await usual(address, method, path, *more, **options)
 
     kept.supervisor.ask = ask
@@ -216,7 +216,7 @@ def test_a_rehearsal_keeps_its_result_and_a_status_that_is_further_counts(bring_
     async def scene(kept):
         await begin(kept, "Rehearsal", immediate=True)
         await kept.until_succeeded("Rehearsal")
-        as_earlier_release(kept)
+        without_room(kept)
         kept.now += timedelta(days=1)
         while (before := (await kept.look("Rehearsal"))["status"])["running"]:  # noqa: ASYNC110
             await asyncio.sleep(0.5)
@@ -232,7 +232,7 @@ def test_a_rehearsal_keeps_its_result_and_a_status_that_is_further_counts(bring_
 
 def test_a_backup_without_a_record_is_taken_over():
     async def scene(kept):
-        as_earlier_release(kept)
+        without_room(kept)
         await begin(kept, "Backup")
         first = await arn(kept)
         del kept.supervisor.ask, kept.server.of("Backup")[0]["metadata"]["annotations"]
@@ -250,7 +250,7 @@ def notes(kept, reason):
 @pytest.mark.parametrize("label", ["velero.io/restore-name", "stator.dev/scheduled-backup", "app"])
 def test_a_backup_that_was_lost_before_it_had_a_record_is_found_by_its_name(label):
     async def scene(kept):
-        as_earlier_release(kept)
+        without_room(kept)
         await begin(kept, "Backup")
         first = await arn(kept)
         del kept.supervisor.ask

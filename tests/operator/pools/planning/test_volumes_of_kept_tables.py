@@ -55,9 +55,15 @@ def test_a_kept_table_keeps_its_copies_and_its_majority_until_it_is_purged(nodes
             for why in await obstacles(cluster, "n2"):
                 assert "kubectl stator purge Music" in why
 
+            await cluster.pods[1].start()  # The control store needs a majority.
+            await asyncio.sleep(8)
             cluster.purge()
-            has_readable_stream = not nodes_without_key
-            assert any(await obstacles(cluster, "n2")) == has_readable_stream
+            await asyncio.sleep(1)
+            await cluster.pods[1].kill()
+            left = 1 if nodes_without_key else 2  # the system partition, and a readable stream
+            if_sound, if_damaged = await obstacles(cluster, "n2")
+            assert f"holds {left} replicas" in if_sound
+            assert "kubectl stator purge" not in if_sound + if_damaged
 
     run(story())
 
