@@ -2,13 +2,14 @@
 
 
 class CountedReads:
-    def __init__(self, store, counted="items"):
+    def __init__(self, store, counted="items", first_key=b""):
         self.entries = self.cursors = 0
         opened = store.cursor
 
         def cursor(family, *bounds, **options):
             found = opened(family, *bounds, **options)
-            return CountingCursor(found, self) if family == counted else found
+            is_counted = family == counted and bounds[0] >= first_key
+            return CountingCursor(found, self) if is_counted else found
 
         store.cursor = cursor
 

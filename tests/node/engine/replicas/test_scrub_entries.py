@@ -17,7 +17,7 @@ from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
 from support.engine.lone_pod import LOW, on_lone_pod, settled, stored_key
-from support.small_cluster import SmallCluster
+from support.small_cluster import OF_TABLES, SmallCluster
 from support.storage.counted_reads import CountedReads
 
 
@@ -35,7 +35,7 @@ def test_a_pod_that_starts_passes_over_scrubs_and_reads_no_item() -> None:
             pod.store.sync()
             await pod.kill()
             await cluster.supervisor.actions.ask(leader.node_id, 1, OperationCode.SCRUB, b"{}")
-            reads = CountedReads(pod.store)
+            reads = CountedReads(pod.store, first_key=OF_TABLES[0])
             await pod.start()
             await asyncio.sleep(7)
             assert pod.partitions[1].log.applied >= leader.partitions[1].scrubbed.index
