@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-FIRST: Final = 1  # that of 0.3.0 and of all releases before it, which name no level
 OLDEST: Final = 4  # Data of a lower level is migrated to this one before it is opened.
 NEWEST: Final = 4
 FINALIZE: Final = "`stator upgrade finalize` (on Kubernetes, the pool's `spec.formatLevel`)"

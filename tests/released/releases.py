@@ -17,7 +17,6 @@ from pathlib import Path
 
 import pytest
 
-from stator_core.format_level import NEWEST
 from support.blackbox import CACHE, ROOT
 
 HERE = Path(__file__).resolve().parent
@@ -29,8 +28,6 @@ FIFTH = "4f512e1e"  # 0.4.0
 SIXTH = "36baed34"  # 0.5.0
 RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH]  # The oldest comes first.
 LATEST = RELEASES[-1]
-# The releases that an upgrade can be rolled back to, each with the format level of its data.
-LEVELS = {FOURTH: 1, FIFTH: 2, SIXTH: 3}
 # These keep the control store in the supervisor's folder. They also lack bundles, triggers, the
 # cache, bulk puts, vectors and `stator migrate`.
 WITHOUT_SYSTEM_PARTITION = [FIRST, SECOND]
@@ -38,7 +35,6 @@ WITH_SYSTEM_PARTITION = [each for each in RELEASES if each not in WITHOUT_SYSTEM
 WITH_ACCOUNT_POLICIES = RELEASES[RELEASES.index(THIRD) + 1 :]
 WITH_QUORUM_RECOVERY = WITH_CUT_INDEXES = WITH_MARKED_LOSSES = RELEASES[RELEASES.index(FIFTH) :]
 WITH_KEPT_TABLES = RELEASES[RELEASES.index(SIXTH) :]
-BELOW_NEWEST_LEVEL = [each for each, level in LEVELS.items() if level < NEWEST]
 PACKAGES = ("core", "node", "operator")
 
 
