@@ -9,9 +9,10 @@ import re
 
 import pytest
 
+from cluster.fake_operator import FakeOperator
 from released import answers, stores, story
 from released.deployments import DEPLOYMENTS, Pool, nobody_at
-from released.releases import RELEASES, latest_in_ci, unpack
+from released.releases import LATEST, RELEASES, latest_in_ci, unpack
 from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import ServerFailed
 from support.encrypted_stores import files_showing, wait_until_encrypted
@@ -40,6 +41,8 @@ def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
         for each in story.tables(deployment.server):  # Some have asked for encryption.
             table = answers.call(deployment.server, "DescribeTable", TableName=each)["Table"]
             assert "SSEDescription" not in table
+        if (name, release) == ("pool", LATEST):
+            its_object_is_told_of_the_missing_key(deployment, "Counts1")
         old_tables_take_writes(deployment, expected["items"])
         a_new_table_is_apart_from_the_old(deployment)
         count = old_items_expire(deployment)
@@ -78,6 +81,14 @@ def test_the_folders_are_encrypted_and_then_refused_by_their_release(release, na
                 deployment.start(release)
 
 
+def its_object_is_told_of_the_missing_key(pool, name):
+    def told():
+        tables = FakeOperator(pool.pods.operator_port).ask("GET", "tables")["tables"]
+        return str([table for table in tables if table["name"] == name])
+
+    story.wait_until(lambda: "Set spec.encryption" in told(), "the refusal")
+
+
 def is_described_as_encrypted(server):
     table = answers.call(server, "DescribeTable", TableName="Counts1")["Table"]
     return table["SSEDescription"]["Status"] == "ENABLED"
@@ -95,6 +106,9 @@ def everything_is_there(deployment, expected):
     if isinstance(deployment, Pool):
         now = {each["name"]: each for each in deployment.wishes()}
         then = {each["name"]: each for each in expected["wishes"]}
+        if not deployment.key_flags():  # Then no table is encrypted, whatever it has asked for.
+            for wish in then.values():
+                (wish["table"] or {}).pop("SSESpecification", None)
         assert answers.cut_to(then, now) == then != {}
 
 

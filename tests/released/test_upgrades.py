@@ -91,7 +91,7 @@ def test_every_feature_of_a_pool_holds_through_the_stop_and_through_a_roll(tmp_p
         site.prepare()
 
         with history_load(pool, site.key_of_the_load()) as history:
-            site.spared_zone = ZONES[2]
+            site.spared_zone, site.next_lost_zone = ZONES[2], pool.leader().zone
             site.change("released")
             for node in pool.nodes.values():
                 key = f"--encryption-key={site.encryption_key}"
@@ -108,6 +108,7 @@ def test_every_feature_of_a_pool_holds_through_the_stop_and_through_a_roll(tmp_p
             history.wait_for_success()
             site.all_subjects("check")
 
+            site.next_lost_zone = None
             site.change("migrated")
             restart(pool, pool.pods, NEXT_LEVEL)
             assert site.other.stop() == 0

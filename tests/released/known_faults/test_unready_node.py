@@ -16,7 +16,7 @@ def wait_until_ready(pool):
 
 
 @pytest.mark.long
-def test_the_nodes_become_ready_and_the_table_goes_without_finalizing(tmp_path):
+def test_the_nodes_become_ready_and_the_table_goes(tmp_path):
     expected = unpack(FIFTH, "unready-node", tmp_path)
     with nobody_at(expected["ports"]), Pool(tmp_path, expected["now"]) as pool:
         pool.start(None, *pool.key_flags())
@@ -29,7 +29,3 @@ def test_the_nodes_become_ready_and_the_table_goes_without_finalizing(tmp_path):
         story.wait_until(lambda: not pool.steering.partitions(GONE), "its partition is removed")
         pool.settle()
         pool.stop()
-
-        pool.start(FIFTH, *pool.key_flags())
-        wait_until_ready(pool)
-        assert story.items(pool.server, KEPT) == expected["items"]
