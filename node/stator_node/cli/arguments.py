@@ -14,6 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
+from stator_core import format_level
 from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node import features
 from stator_node.cli import options, seed_flags
@@ -228,6 +229,12 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     )
     options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)
+    group(parser, topics.DATA).add_argument(
+        "--needs-format-level",
+        type=int,
+        choices=range(format_level.OLDEST, format_level.NEWEST + 1),
+        help="do not start unless this release supports that format level",
+    )
     group(parser, topics.CLUSTER).add_argument(
         "--fence-file",
         type=Path,
@@ -242,6 +249,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
+    del parsed.needs_format_level  # The parser has checked it, and that is all.
     return _server(NodeSettings, parser, parsed, tls=options.tls_of(parser, parsed))
 
 

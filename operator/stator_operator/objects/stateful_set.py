@@ -7,6 +7,7 @@ says which pod goes next, when the data allows it.
 
 from __future__ import annotations
 
+from stator_core.format_level import OLDEST
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.objects.pod import (
@@ -71,6 +72,7 @@ def _pod(pool: Pool, zone: str) -> Object:
         f"--zone={zone}",
         f"--seeds={seeds(pool)}",
         f"--fence-file={POD_INFO_PATH}/{FENCE_FILE}",
+        f"--needs-format-level={OLDEST}",  # An image that this operator cannot steer makes no data.
         f"--memory-request={bytes_text(requested)}",
     ]
     if pool.move_bytes_per_second is not None:

@@ -499,8 +499,8 @@ def who(kubectl: Kubectl) -> Iterator[tuple[str, str]]:
     [
         ("get", "nodes"),
         ("list", "secrets"),
-        ("create", "pods"),
-        ("create", "pods/exec"),
+        ("update", "pods"),
+        ("create", "pods", "--subresource=exec"),
         ("deletecollection", "deployments"),
         ("deletecollection", "secrets"),
         ("watch", "secrets"),
@@ -514,7 +514,7 @@ def who(kubectl: Kubectl) -> Iterator[tuple[str, str]]:
     ids=" ".join,
 )
 def test_the_account_may_no_more_than_it_must(
-    kubectl: Kubectl, who: tuple[str, str], words: tuple[str, str]
+    kubectl: Kubectl, who: tuple[str, str], words: tuple[str, ...]
 ) -> None:
     assert "yes" in kubectl("auth", "can-i", "get", "storagepools", *who)
 

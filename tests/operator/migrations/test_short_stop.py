@@ -3,6 +3,9 @@
 import asyncio
 import copy
 import itertools
+import os
+import subprocess
+import sys
 from dataclasses import fields, replace
 from datetime import timedelta
 
@@ -11,7 +14,8 @@ import pytest
 from fake_api import refusal
 from fake_cluster import KEY, NOON, pool_body, settle
 from pool_scenes import change, condition, events, play, pool_of
-from samples.sample_pool import SETTINGS
+from released import releases
+from samples.sample_pool import SETTINGS, a_pool
 from stator_core.engine.system_partition.birth import incarnation_of_migrated
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import condition_of, with_cause
@@ -20,6 +24,7 @@ from stator_operator.kubernetes.kinds import has_labels
 from stator_operator.migrations.checks import CHECK, VALID_SECONDS
 from stator_operator.migrations.reconcile import MigratingReconcile
 from stator_operator.migrations.short_stop import FORCE_AFTER_SECONDS, GRACE_SECONDS
+from stator_operator.objects.stateful_set import stateful_set
 
 OLD, NEW = SETTINGS.image, "stator:new"
 (LABEL,) = naming.MIN_RELEASE
@@ -410,3 +415,15 @@ def test_an_operator_that_is_killed_at_any_write_leaves_a_pool_that_serves_or_go
         assert (ends[0], ends.count(True) > 15) == (False, True)
 
     with_old_pool(story)
+
+
+@pytest.mark.long
+def test_a_new_pool_with_the_image_of_0_5_0_gets_no_data():
+    (container,) = stateful_set(a_pool(), "zone-1", 1)["spec"]["template"]["spec"]["containers"]
+    code = "import sys; from stator_node.cli.commands import parse; parse(sys.argv[1:])"
+    variables = os.environ | releases.environment(releases.LATEST)
+    words = [sys.executable, "-c", code, *container["args"]]
+
+    done = subprocess.run(words, env=variables, capture_output=True, text=True, check=False)
+
+    assert "unrecognized arguments: --needs-format-level" in done.stderr
