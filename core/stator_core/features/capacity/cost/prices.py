@@ -1,7 +1,8 @@
 """Parses a price file: TOML with a Region and the prices of both table classes, in dollars.
 
 In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
-the first mistake. Every price must be there: filling gaps from another Region's would mislead.
+the first mistake. Every price of a table class must be there: filling gaps from another Region's
+would mislead. Those of the archive and the extras have defaults.
 """
 
 from __future__ import annotations
@@ -87,26 +88,26 @@ def parse(text: str) -> Prices:
         raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
     except (RecursionError, ValueError):
         raise BadPrices(1, "a value is too long, or nested too deeply") from None
-    _check_names(found, Prices._fields, lines, 1, "the file")
+    _check_names(found, Prices, lines, 1, "the file")
     region = found["region"]
     if not (isinstance(region, str) and region.isprintable()) or not (
         0 < len(region) <= REGION_CHARACTERS_MAX
     ):
         raise BadPrices(_line_of("region", lines, 1), 'region is a short name, like "us-east-1"')
     standard, infrequent = (
-        ClassPrices(**_section(name, found[name], ClassPrices._fields, lines))
+        ClassPrices(**_section(name, found[name], ClassPrices, lines))
         for name in ("standard", "standard_infrequent_access")
     )
-    archive = _section("archive", found["archive"], ArchivePrices._fields, lines)
-    extras = _section("extras", found["extras"], ExtraPrices._fields, lines)
+    archive = _section("archive", found.get("archive", {}), ArchivePrices, lines)
+    extras = _section("extras", found.get("extras", {}), ExtraPrices, lines)
     return Prices(region, standard, infrequent, ArchivePrices(**archive), ExtraPrices(**extras))
 
 
-def _section(name: str, found: Any, keys: Collection[str], lines: list[str]) -> dict[str, float]:
+def _section(name: str, found: Any, kind: type[NamedTuple], lines: list[str]) -> dict[str, float]:
     head = _line_of(name, lines, 1)
     if not isinstance(found, dict):
         raise BadPrices(head, f"{name} is a section: write [{name}], and its prices below")
-    _check_names(found, keys, lines, head, f"[{name}]")
+    _check_names(found, kind, lines, head, f"[{name}]")
     for key, price in found.items():
         if type(price) not in (int, float) or not 0 <= price <= PRICE_MAX:
             cause = f"{key} must be a number from 0 to {PRICE_MAX:,}, without quotes"
@@ -115,14 +116,16 @@ def _section(name: str, found: Any, keys: Collection[str], lines: list[str]) -> 
 
 
 def _check_names(
-    found: Collection[str], known: Collection[str], lines: list[str], head: int, where: str
+    found: Collection[str], kind: type[NamedTuple], lines: list[str], head: int, where: str
 ) -> None:
+    known = kind._fields
     for name in found:
         if name not in known:
             near = difflib.get_close_matches(name[:100].lower(), known, 1)
             hint = f"did you mean {near[0]}?" if near else f"it takes {', '.join(known)}"
             raise BadPrices(_line_of(name, lines, head), f"{where} has no {name[:100]!r}: {hint}")
-    if missing := [name for name in known if name not in found]:
+    required = (name for name in known if name not in kind._field_defaults)
+    if missing := [name for name in required if name not in found]:
         raise BadPrices(head, f"{where} lacks {', '.join(missing)}")
 
 

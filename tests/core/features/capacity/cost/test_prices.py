@@ -20,10 +20,10 @@ def test_marks_and_line_ends_change_nothing(encoding, end):
     assert (prices.region, prices.standard.storage_gb_month) == ("us-east-1", 0.25)
 
 
-@pytest.mark.parametrize("section", ["archive", "extras"])
-def test_a_file_that_lacks_a_section_is_refused_with_its_name(section):
-    with pytest.raises(BadPrices, match=section):
-        parse(TEXT.partition(f"[{section}]")[0])
+@pytest.mark.parametrize("end", ["[archive]", "million_reads", "[extras]"])
+def test_the_prices_of_the_archive_and_the_extras_may_be_left_out(end):
+    assert end in TEXT
+    assert parse(TEXT.partition(end)[0]) == parse(TEXT)
 
 
 @pytest.mark.parametrize(
