@@ -26,39 +26,39 @@ LISTS_AT_ONCE: Final = 500
 
 def functions(store: ItemStore) -> Writes:
     """Move `target/NAME` to `function/NAME`. Where a name has both, the latter is the newer."""
-    for key, stored in _read(store, b"target/"):
+    for key, stored in read(store, b"target/"):
         moved = b"function/" + key.removeprefix(b"target/")
         is_superseded = store.get_from("meta", moved) is not None
-        yield [_removed(key)] if is_superseded else [_removed(key), _written(moved, stored)]
+        yield [_removed(key)] if is_superseded else [_removed(key), written(moved, stored)]
 
 
 def alarm_actions(store: ItemStore) -> Writes:
     """Take the function's ARN out of each unsent event."""
-    for key, stored in _read(store, b"alarm-action/"):
+    for key, stored in read(store, b"alarm-action/"):
         action = stored["record"]
         if "statorFunctionArn" in action["event"]:
             action["function_arn"] = action["event"].pop("statorFunctionArn")
-            yield [_written(key, stored)]
+            yield [written(key, stored)]
 
 
 def attribute_lists(store: ItemStore) -> Writes:
     """Count the lists of 0.2.0, which stored no day, as used today."""
     today, writes = int(machine.clock().now() // DAY_SECONDS), []
-    for key, stored in _read(store, b"attribute-list/"):
+    for key, stored in read(store, b"attribute-list/"):
         if "used_day" not in stored["record"]:
             stored["record"]["used_day"] = today
-            writes.append(_written(key, stored))
+            writes.append(written(key, stored))
     for start in range(0, len(writes), LISTS_AT_ONCE):
         yield writes[start : start + LISTS_AT_ONCE]
 
 
 def unsure_times(store: ItemStore) -> Writes:
     """Move `archive-unsure/TIMELINE` into the record of its timeline."""
-    timelines = dict(_read(store, b"archive/lines/"))
-    for key, stored in _read(store, b"archive-unsure/"):
+    timelines = dict(read(store, b"archive/lines/"))
+    for key, stored in read(store, b"archive-unsure/"):
         line, writes = b"archive/lines/" + stored["name"].encode(), [_removed(key)]
         if line in timelines:
-            writes.append(_written(line, timelines[line] | {"unsure": stored["spans"]}))
+            writes.append(written(line, timelines[line] | {"unsure": stored["spans"]}))
         yield writes
 
 
@@ -69,7 +69,7 @@ def archive_interval(store: ItemStore) -> Writes:
     """
     key = b"archive-interval/default"
     if store.get_from("meta", key) is None and store.get_from("meta", IDENTIFIERS_KEY) is not None:
-        yield [_written(key, {"version": 1, "record": {"seconds": INTERVAL_SECONDS}})]
+        yield [written(key, {"version": 1, "record": {"seconds": INTERVAL_SECONDS}})]
 
 
 def first_checks(store: ItemStore) -> Writes:
@@ -85,12 +85,12 @@ def first_checks(store: ItemStore) -> Writes:
         waits = now < never_checked.due_at(table, now) <= table.created + checks.FIRST_CHECK_SECONDS
         if waits and store.get_from("meta", key) is None:
             begun = never_checked.begun(table, now, lanes=1, regions=(), is_requested=False)
-            yield [_written(key, {"version": 1, "record": checks.to_json(begun)})]
+            yield [written(key, {"version": 1, "record": checks.to_json(begun)})]
 
 
 def jobs(store: ItemStore) -> Writes:
     """Give the facts of every job, ended or not, today's members."""
-    for key, stored in _read(store, b"job/"):
+    for key, stored in read(store, b"job/"):
         job, before = stored["job"], orjson.dumps(stored)
         if (requester := job["facts"].get("requester")) and requester["version"] == 1:
             requester |= {"version": 2, "account": []}
@@ -99,7 +99,7 @@ def jobs(store: ItemStore) -> Writes:
         elif job["kind"] == "import":
             _mend_import(job["facts"])
         if orjson.dumps(stored) != before:
-            yield [_written(key, stored)]
+            yield [written(key, stored)]
 
 
 def _mend_copy(facts: Json, *, goes_on: bool) -> None:
@@ -120,7 +120,7 @@ def _mend_import(facts: Json) -> None:
             share["etag"] = etags[share["name"]]
 
 
-def _read(store: ItemStore, prefix: bytes) -> Iterator[tuple[bytes, Json]]:
+def read(store: ItemStore, prefix: bytes) -> Iterator[tuple[bytes, Json]]:
     """Yield the sound records. Their readers report the others."""
     for key, stored in store.cursor("meta", prefix, successor(prefix)):
         members = None
@@ -130,7 +130,7 @@ def _read(store: ItemStore, prefix: bytes) -> Iterator[tuple[bytes, Json]]:
             yield key, members
 
 
-def _written(key: bytes, members: Json) -> Operation:
+def written(key: bytes, members: Json) -> Operation:
     return "meta", key, item_format.encode_record(key, orjson.dumps(members))
 
 
