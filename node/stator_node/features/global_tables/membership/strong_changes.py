@@ -17,7 +17,6 @@ from stator_core.features.global_tables.membership import membership, strong
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
-from stator_core.model.tables.replication import STRONG_TABLES
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables import replica_updates
 from stator_core.requests.tables.replica_updates import ReplicaUpdate
@@ -204,10 +203,6 @@ class StrongChanges:
     async def _ask(self, region: str, name: str) -> RegionStatus:
         answer = await self._context.ask(region, {"strong": name})
         try:
-            if "stand" not in answer:
-                raise ValidationException(
-                    f"Unsupported Region(s) specified for {STRONG_TABLES}: [{region}]."
-                )
             look, is_protected, terms, reported = (
                 answer["stand"][each] for each in RegionStatus._fields
             )
