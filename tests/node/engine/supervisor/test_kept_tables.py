@@ -14,12 +14,14 @@ from stator_node.engine.storage_node.catching_up import until_caught_up
 from stator_node.engine.supervisor.deleted_tables import AWAITED, is_half_created
 from stator_node.engine.supervisor.maintenance import WHOLE
 from stator_node.engine.supervisor.status import partitions_of
+from stator_node.engine.system_partition.replicated_store import ReplicatedStore
 from stator_node.engine.transactions.lock_resolver import GONE_SECONDS
 from stator_node.interfaces import StorageFailed
 from support.deleted_tables.kept_tables import KeepingCluster
 from support.engine.lost_leaders import lose_leader
 from support.engine.scripted_links import NODES, music, partition, polled_view, replica, reports
 from support.engine.two_tables import AWAY, BOTH, HOME
+from support.small_cluster import OF_TABLES
 from support.table_bodies import index
 from support.virtual_hosts import in_virtual_time
 
@@ -53,7 +55,7 @@ def names_at(pod):
 
 
 def stored_at(pod):
-    return len([*pod.store.cursor("items", b"", b"\xff")])
+    return len([*pod.store.cursor("items", *OF_TABLES)])
 
 
 @pytest.mark.parametrize("missed", ["deletion", "undeletion", "both"])
@@ -125,21 +127,21 @@ async def test_an_index_without_a_leader_catches_up_while_its_table_is_kept():
 
 async def with_a_death_at_each_write(cluster, is_done):
     """Each supervisor dies at a write: in turn before it is stored, and right after that."""
-    write, tried = cluster.store.write, []
+    write, tried, is_stored = ReplicatedStore.write, [], False
 
-    def dying(operations, *, sync):
+    def dying(store, operations, *, sync):
         if not tried and is_stored:
-            write(operations, sync=sync)
+            write(store, operations, sync=sync)
         tried.append(operations)
         raise StorageFailed("the supervisor has died")
 
-    is_stored, cluster.store.write = False, dying
-    while not is_done():
-        await cluster.until(lambda: tried)
-        await cluster.begin_supervisor_anew()
-        tried.clear()
-        is_stored = not is_stored
-    cluster.store.write = write
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ReplicatedStore, "write", dying)
+        while not is_done():
+            await cluster.until(lambda: tried)
+            await cluster.begin_supervisor_anew()
+            tried.clear()
+            is_stored = not is_stored
 
 
 @in_virtual_time
@@ -301,7 +303,7 @@ async def test_a_scrub_repairs_a_kept_table_and_its_index():
     async with with_music() as cluster:
         await cluster.delete()
         damaged = cluster.pods[0]
-        first, *_, last = (key for key, _ in damaged.store.cursor("items", b"", b"\xff"))
+        first, *_, last = (key for key, _ in damaged.store.cursor("items", *OF_TABLES))
         damaged.store.write([("items", first, None), ("items", last, None)], sync=True)
 
         for each in (1, 2):

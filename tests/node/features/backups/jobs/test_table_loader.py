@@ -10,6 +10,7 @@ from stator_core.engine.placement import first_partitions
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.tables.table import Fill
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.backups.jobs import table_loader
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from support import virtual_hosts
@@ -191,14 +192,12 @@ async def test_a_cancellation_does_not_pass_the_protection(cluster, music, free)
 @half_filled
 async def test_a_failed_job_waits_for_the_word_of_silent_partitions(cluster, music, free):
     (job,) = cluster.backups.jobs.running()
-    for pod in cluster.pods[:2]:
-        await pod.kill()
-    await asyncio.sleep(10)
-
-    cluster.backups.jobs.fail(job, "its source is gone")
-    await asyncio.sleep(5)
-    assert (music.tables["Copy"].status, job.waits_for) == ("CREATING", table_loader.FOR_EVIDENCE)
-
-    for pod in cluster.pods[:2]:
-        await pod.start()
+    with pytest.MonkeyPatch.context() as silence:  # The control store keeps its majority.
+        for pod in cluster.pods[:2]:
+            silence.setitem(pod.node.requests._handlers, OperationCode.REPORT, lambda _: None)
+        await asyncio.sleep(10)
+        cluster.backups.jobs.fail(job, "its source is gone")
+        await asyncio.sleep(5)
+        assert music.tables["Copy"].status == "CREATING"
+        assert job.waits_for == table_loader.FOR_EVIDENCE
     await music.until(lambda: "Copy" not in music.tables)
