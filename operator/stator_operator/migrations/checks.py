@@ -55,12 +55,13 @@ def plan_checks(pool: Pool, checks: list[Check], pods: Iterable[Object], now: da
     """Plan a pod for each check. The plan has no reason to wait once all have passed."""
     plan, awaited = Plan(), []
     present = {pod["metadata"]["name"]: pod for pod in pods}
+    missing = []
     for check in checks:
         wanted = check_pod(pool, check)
         name = wanted["metadata"]["name"]
         pod = present.pop(name, None)
         if pod is None:
-            plan.do(Create(wanted))
+            missing.append(wanted)
             awaited.append(check)
         elif is_ending(pod):
             awaited.append(check)
@@ -78,6 +79,7 @@ def plan_checks(pool: Pool, checks: list[Check], pods: Iterable[Object], now: da
             awaited.append(check)
     unwanted = (pod["metadata"] for pod in present.values() if not is_ending(pod))
     plan.do(*(Delete("Pod", own["name"], own["uid"]) for own in unwanted))
+    plan.do(*map(Create, missing))  # Last, because a quota may need the room of those that go.
     if awaited:
         text = f"the pool stops once {pool.image} has passed the check of {awaited[0].subject}"
         plan.wait(Reason.UPGRADE_CHECKS, text)

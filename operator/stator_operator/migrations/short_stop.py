@@ -12,7 +12,7 @@ their directories.
 
 Invariants: while a pool waits, only the checks' own pods come and go. No pod is stopped before all
 claims are labelled, and none is started before all old storage pods are gone. No claim is ever
-deleted.
+deleted, and no stop begins while a pod is all that keeps one from going.
 
 Operators of those releases cannot change the new workloads. The API server refuses their selectors,
 and they take a StatefulSet without the zone's label for somebody else's.
@@ -159,6 +159,21 @@ def _refusals(pool: Pool, old: OldParts, observed: ObservedPool) -> Iterator[str
             yield (
                 f"pod {pod.name} does not serve: bring it back or, if its volume is lost, delete"
                 " its claim and then the pod"
+            )
+        if (own := observed.claim_of(pod.name)) is not None and own.is_ending:
+            yield (
+                f"claim {own.name} is being deleted, and its data would go with its pod: roll back"
+                f" and let the old operator replace it, or delete pod {pod.name} while every"
+                " partition has three replicas"
+            )
+    # A roll leaves a pod on its machine until its data has moved. The stop would not.
+    for body in old.pods:
+        lacking = pool.node_selector.items() - body["spec"].get("nodeSelector", {}).items()
+        if lacking and _component(body) == naming.STORAGE:
+            yield (
+                f"pod {body['metadata']['name']} was placed without {'='.join(min(lacking))}, and"
+                " might not reach its volume with it: take that out of spec.nodeSelector until the"
+                " pool is upgraded"
             )
     for found in observed.sets:
         if sum(pod.zone == found.zone for pod in observed.pods) < found.pods:

@@ -239,7 +239,15 @@ def add_claim_of_0_1(server):
     server.put(claim)
 
 
+def delete_claims(server):
+    """Kubernetes keeps each only until its pod has ended."""
+    for claim in server.of("PersistentVolumeClaim"):
+        claim["metadata"]["deletionTimestamp"] = NOON.isoformat()
+
+
 OBSTACLES = {
+    "is being deleted": delete_claims,
+    "disk=new": lambda server: change(server, nodeSelector={"disk": "new"}),
     "is fenced": annotate(STORAGE_POD, naming.FENCED_ANNOTATION),
     "-0 has the annotation": annotate(STORAGE_POD, naming.MAINTENANCE_ANNOTATION),
     "the pool has": annotate(("storagepools", "music", "default"), naming.MAINTENANCE_ANNOTATION),
@@ -283,6 +291,35 @@ def test_a_result_counts_only_while_it_is_fresh_and_for_its_image_and_machine(wh
             old.server.objects[STORAGE_POD]["spec"]["nodeName"] = "elsewhere"
         await old.run(1)
         assert condition(old.server, "Upgrading")[:2] == ("False", "UpgradeChecks")
+
+    with_old_pool(story)
+
+
+def test_a_pool_is_upgraded_with_a_node_selector_that_all_its_storage_pods_have():
+    async def story(old):
+        change(old.server, nodeSelector={"disk": "fast"})
+        await old.run(7)
+        old.assert_upgraded()
+
+    with_old_pool(story, nodeSelector={"disk": "fast", "rack": "1"})
+
+
+def test_the_checks_of_a_wrong_image_leave_their_quota_to_those_of_the_right_one():
+    async def story(old):
+        def quota(asked):
+            is_full = (asked.method, asked.plural) == ("POST", "pods") and len(old.checks()) >= 4
+            return refusal(403, "Forbidden", "exceeded quota") if is_full else None
+
+        old.server.answers = quota
+        old.result = {"state": {"waiting": {"reason": "ErrImagePull"}}}
+        change(old.server, image="stator:mistyped")
+        await old.run(2)
+        assert len(old.checks()) == 4
+
+        old.result = PASSED
+        change(old.server, image=NEW)
+        await old.run(8)
+        old.assert_upgraded()
 
     with_old_pool(story)
 
