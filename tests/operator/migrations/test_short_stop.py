@@ -243,6 +243,7 @@ def delete_claims(server):
     """Kubernetes keeps each only until its pod has ended."""
     for claim in server.of("PersistentVolumeClaim"):
         claim["metadata"]["deletionTimestamp"] = NOON.isoformat()
+        claim["metadata"]["finalizers"] = ["kubernetes.io/pvc-protection"]
 
 
 OBSTACLES = {
