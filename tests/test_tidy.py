@@ -413,6 +413,22 @@ def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
     assert coroutines == []
 
 
+def test_only_migrations_and_the_pages_on_upgrading_name_a_past_release() -> None:
+    past = re.compile(r"(?<![\w.])0\.[1-5]\.[01](?![\w]|\.\d)")
+    allowed = "/migrations/", "docs/production/upgrade.md", "docs/reference/formats.md", ".lock"
+    places = (*PRODUCT, "charts/", "crds/", "docs/", "README.md", "ARCHITECTURE.md")
+    named = [
+        path
+        for path in tracked()
+        if path.startswith(places)
+        and not any(part in path for part in allowed)
+        and not PACKED.fullmatch(path)
+        and past.search(text_of(path))
+    ]
+
+    assert named == []
+
+
 def test_every_core_and_node_module_with_logic_has_a_test_file_of_its_name() -> None:
     """Tests lie in the same folders as what they test, so both are easy to find."""
     without = {

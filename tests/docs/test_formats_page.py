@@ -20,4 +20,4 @@ def test_every_module_with_a_version_is_on_the_page_and_every_one_there_exists()
     named = set(re.findall(r"`(\w+/\w+\.py)`", PAGE))
 
     assert versioned - named == OF_OTHERS
-    assert named - set(map(name_of, SOURCES)) == set()
+    assert named - set(map(name_of, [*SOURCES, *ROOT.glob("operator/**/*.py")])) == set()

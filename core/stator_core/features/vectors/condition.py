@@ -160,6 +160,8 @@ def _condition(tree: ConditionTree, substitutions: Substitutions) -> Condition:
             parts = tuple([_condition(each, substitutions) for each in trees])
             return Joined("AND" if isinstance(tree, And) else "OR", parts)
     kind, operands = operator_of(tree), operands_of(resolved_leaf(tree, substitutions.names))
+    if kind == "=" and isinstance(operands[0], Value):  # `:value = name`
+        operands = operands[::-1]
     values = [substitutions.values[it.placeholder] for it in operands[1:] if isinstance(it, Value)]
     match operands[0]:
         case Path((str(name),)) if kind in _OPERATORS and len(values) == len(operands) - 1:

@@ -22,9 +22,7 @@ from stator_node.engine.storage.folder import (
 
 FILE_NAME = "NODE"
 IDENTITY_VERSION = 1
-# Marks the directory of an excluded node. As a version, it keeps older releases from serving it
-# too.
-EXCLUDED_VERSION = 2
+EXCLUDED_VERSION = 2  # marks the directory of an excluded node
 
 
 @dataclass(frozen=True, slots=True)

@@ -66,7 +66,6 @@ def test_what_a_condition_matches_at_the_node_that_gets_it(text, found):
         *("price.a = :9", "price[0] = :9", "attribute_exists(kind.a)", "size(kind) = :9"),
         *("begins_with(kind, :hat)", "contains(kind, :hat)", "price = kind", ":9 < price"),
         *(
-            ":9 = price",
             ":9 = :20",
             "price IN (:9, kind)",
             "kind < :hat",

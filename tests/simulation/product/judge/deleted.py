@@ -12,7 +12,6 @@ from simulation.product.steps import access, backups, deleted, tables
 from simulation.product.steps.cluster import skip_time
 from simulation.promise import PromiseBroken
 from stator_core.engine.partitions.catch_up import UNREPORTED_SECONDS_MAX
-from stator_core.engine.partitions.clock_leaps import LEAP_WAIT_SECONDS
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_node.health import Phase
 
@@ -82,8 +81,8 @@ async def lost_keys_do_no_harm(run, eventually):
     await asyncio.sleep(STEP_SECONDS)
     run.allow_time()
     for region in regions:
-        # A step of the clocks alone purges nothing, and one process waits before it believes it.
-        skip_time(region, max(region.kept_seconds, LEAP_WAIT_SECONDS))
+        # A step of the clocks alone purges nothing, and one process believes it a day later.
+        skip_time(region, max(region.kept_seconds, STREAM_RETENTION_SECONDS))
         await eventually(run, _keyless_tables_are_gone, region)
         run.counts["keyless table removed"] += 1
 

@@ -52,7 +52,7 @@ class _Server(FrameServer):
         if isinstance(connection.tls, ssl.SSLObject) and name not in dns_names(connection.tls):
             raise FrameRefused(f"the caller's certificate lacks the DNS name {name}")
         if hello.format_level != self.hello.format_level:
-            levels = (f"{it.sender_id} is at level {it.format_level}" for it in (self.hello, hello))
+            levels = [f"{it.sender_id} is at level {it.format_level}" for it in (self.hello, hello)]
             raise FrameRefused(f"{protocol.OTHER_LEVEL}: {', '.join(levels)}. {protocol.UPGRADE}")
         super().greet(connection, hello)
 

@@ -73,7 +73,7 @@ def test_a_key_that_leaves_its_file_stops_working_on_an_open_connection(gateway_
     connection = gateway.connect()
     assert [connection.refusal(*GET) for _ in range(3)] == [None] * 3  # hits
 
-    file.write_text("another key")
+    file.write_text("AKIAANOTHER key")
     gateway.pass_time(1)
 
     assert connection.refusal(*GET).codes == SIGN_AGAIN
