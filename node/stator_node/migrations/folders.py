@@ -37,6 +37,7 @@ def is_due(path: Path) -> bool:
 def migrate(paths: Sequence[Path], keys: KeySettings, cluster_id: str | None = None) -> None:
     """Migrate those of one deployment's directories that need it. Raises FolderRefused.
 
+    If there are several, the first is `control`, and the others are its nodes'.
     `cluster_id` is the cluster that they must belong to, if the process is told one.
     """
     existing = [path for path in paths if (path / "FORMAT").exists()]
@@ -52,6 +53,7 @@ def migrate(paths: Sequence[Path], keys: KeySettings, cluster_id: str | None = N
         for path in due:
             checks.check_writable(path)
             checks.check(path, keys)
+        checks.check_control_store(paths[0], paths[1:], keys)
         try:
             for path in due:
                 _begin(path)

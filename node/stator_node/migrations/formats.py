@@ -26,6 +26,7 @@ from stator_node.engine.storage.folder import (
 )
 
 EARLIER_VERSIONS: Final = (1, 2, 3, 4)
+VERSIONS_OF_0_1: Final = (1, 2)  # Later releases wrote them too, at format level 1.
 ENCRYPTED_VERSION: Final = 2
 
 

@@ -7,13 +7,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from released.releases import SECOND, THIRD, WITHOUT_SYSTEM_PARTITION
 from stator_core.model.formats import item_format
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.folder import FolderRefused, data_folders, locked
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import folders
 from stator_node.processes.damaged_files import damage_in
+from support import forked
 from support.storage.damaged_files import flip
 from support.storage.earlier_folders import change_format, contents, recorded
 
@@ -93,3 +96,35 @@ def test_the_volume_of_another_cluster(tmp_path):
     node = recorded(tmp_path, "three-zones") / "node-1"
 
     assert "this is cluster other: it is not migrated" in str(refusal(node, cluster_id="other"))
+
+
+@pytest.mark.parametrize("release", WITHOUT_SYSTEM_PARTITION)
+def test_nodes_whose_only_control_store_is_lost_stay_as_they_are(release, tmp_path):
+    data = recorded(tmp_path, "three-zones", release)
+    nodes = sorted(data.glob("node-*"))
+    (data / "control").rename(tmp_path / "control")
+    before = contents(data)
+
+    with pytest.raises(FolderRefused, match=r"Put the newest back, or run 0\.5\.0 once"):
+        folders.migrate([data / "control", *nodes], KeySettings(None))
+    assert forked.run("upgrade", "check", f"--folder={data}").returncode == 1
+    assert contents(data) == before
+
+    (tmp_path / "control").rename(data / "control")
+    folders.migrate([data / "control", *nodes], KeySettings(None))
+
+
+def test_nodes_whose_only_control_store_is_an_old_copy_stay_as_they_are(tmp_path):
+    data = recorded(tmp_path, "three-zones", SECOND)
+    with closing(RocksItemStore(data / "control/rocksdb", create=False)) as store:
+        store.write([*Catalog(store).removals((), ()), *Catalog.begun((), (), 2)], sync=True)
+
+    assert "lacks tables that the nodes hold" in str(refusal(data))
+
+
+def test_nodes_with_a_system_partition_need_no_control_directory(tmp_path):
+    data = recorded(tmp_path, "three-zones", THIRD)
+    shutil.rmtree(data / "control")
+
+    folders.migrate([data / "control", *data.glob("node-*")], KeySettings(None))
+    assert not folders.is_due(data / "node-1")

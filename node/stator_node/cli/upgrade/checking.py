@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import sys
 import time
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -44,22 +46,26 @@ def run(settings: CheckSettings) -> int:
 def _obstacles_of_folder(settings: CheckSettings) -> list[str]:
     open_files.raise_limit()
     keys, paths = settings.keys.or_made_in(settings.folder), data_folders(settings.folder)
-    obstacles = [found for path in paths if (found := _obstacle(path, keys))]
-    try:
-        checks.check_cluster(paths, settings.cluster_id)
-    except FolderRefused as refusal:
-        obstacles.append(str(refusal))
-    return obstacles
+    found = [_obstacle(partial(_check_folder, path, keys)) for path in paths]
+    if not any(found):
+        control, nodes = settings.folder / "control", sorted(settings.folder.glob("node-*"))
+        found.append(_obstacle(partial(checks.check_control_store, control, nodes, keys)))
+    found.append(_obstacle(partial(checks.check_cluster, paths, settings.cluster_id)))
+    return [obstacle for obstacle in found if obstacle]
 
 
-def _obstacle(path: Path, keys: KeySettings) -> str | None:
+def _check_folder(path: Path, keys: KeySettings) -> None:
+    check_is_ours(path, may_be_new=True)
+    if (path / "FORMAT").exists() and folders.is_due(path):
+        checks.check(path, keys)
+
+
+def _obstacle(check: Callable[[], None]) -> str | None:
     looks = 0
     while True:
         looks += 1
         try:
-            check_is_ours(path, may_be_new=True)
-            if (path / "FORMAT").exists() and folders.is_due(path):
-                checks.check(path, keys)
+            check()
         except FolderRefused as refusal:
             if refusal.__cause__ is None or looks == LOOKS_MAX:  # Only a failed read has a cause.
                 return str(refusal)
