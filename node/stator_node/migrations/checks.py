@@ -12,7 +12,9 @@ import shutil
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section
+from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.reports import identifiers_of
@@ -28,6 +30,7 @@ from stator_node.engine.storage.folder import (
 from stator_node.engine.storage.linked_database import WRITTEN_AT_OPENING, readable
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.storage.losses import lost_writes
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.rocksdb import REOPEN_BYTES_FREE_MIN, RocksItemStore
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.features.encryption.encrypted_folder import open_key_sets
@@ -95,6 +98,28 @@ def check_control_store(control: Path, nodes: Sequence[Path], keys: KeySettings)
             f"{control} is missing or an old copy: it lacks tables that the nodes hold, and nothing"
             " is migrated. Put the newest back, or run 0.5.0 once without it, which rebuilds it"
         )
+
+
+def check_pool_key(file: Path | None, nodes: Sequence[Path], keys: KeySettings) -> None:
+    """Refuse a file that is not understood, or opens no node's account. Raises FolderRefused."""
+    try:
+        pool_key = PoolKey(file)
+    except PoolKeyRefused as error:
+        raise FolderRefused(str(error)) from None
+    refusal = None
+    for path in filter(_has_database, nodes):
+        with _reading(path, keys) as store:
+            account = list(store.cursor("items", *records.bounds(Section.ACCOUNT)))
+            try:
+                for key, stored in account:
+                    pool_key.open(records.name_of(key), item_format.payload_of(key, stored))
+            except PoolKeyRefused as error:
+                refusal = str(error)  # This node may only have missed a change of the key.
+                continue
+        if account:
+            return
+    if refusal is not None:
+        raise FolderRefused(refusal)
 
 
 def check_writable(path: Path) -> None:

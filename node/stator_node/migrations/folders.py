@@ -34,7 +34,12 @@ def is_due(path: Path) -> bool:
     return folder.is_migrating or set(folder.steps) != FOLDER_STEPS.keys()
 
 
-def migrate(paths: Sequence[Path], keys: KeySettings, cluster_id: str | None = None) -> None:
+def migrate(
+    paths: Sequence[Path],
+    keys: KeySettings,
+    cluster_id: str | None = None,
+    pool_key: Path | None = None,
+) -> None:
     """Migrate those of one deployment's directories that need it. Raises FolderRefused.
 
     If there are several, the first is `control`, and the others are its nodes'.
@@ -53,7 +58,9 @@ def migrate(paths: Sequence[Path], keys: KeySettings, cluster_id: str | None = N
         for path in due:
             checks.check_writable(path)
             checks.check(path, keys)
-        checks.check_control_store(paths[0], paths[1:], keys)
+        control, *nodes = paths
+        checks.check_control_store(control, nodes, keys)
+        checks.check_pool_key(pool_key, [path for path in nodes if path in due], keys)
         try:
             for path in due:
                 _begin(path)

@@ -80,7 +80,7 @@ async def _serve_once(settings: LocalSettings, lasting: reopening.Lasting) -> in
         importlib.import_module("stator_node.engine.operations.statements")
     verify = f"\nRun `stator verify {settings.folder}` to see what is damaged."
     keys = keys_of(settings).or_made_in(settings.folder)
-    folder = process.open_folder(settings.folder, keys, level=NEWEST)
+    folder = process.open_folder(settings.folder, keys, pool_key=settings.pool_key, level=NEWEST)
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption, settings = features.encryption.open_local(folder, settings)

@@ -86,7 +86,10 @@ async def _serve(settings: LocalSettings, lasting: reopening.Lasting) -> int:
     features = Features(settings)
     keys = keys_of(settings).or_made_in(settings.folder)
     folder = process.open_folder(
-        settings.folder / "control", keys, of_nodes=_node_folders(settings)
+        settings.folder / "control",
+        keys,
+        of_nodes=_node_folders(settings),
+        pool_key=settings.pool_key,
     )
     make_private(settings.folder)
     with folder:

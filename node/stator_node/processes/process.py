@@ -75,6 +75,7 @@ def open_folder(
     *,
     of_nodes: Sequence[Path] = (),
     cluster_id: str | None = None,
+    pool_key: Path | None = None,
     level: int = OLDEST,
 ) -> DataFolder:
     """Migrate and lock a directory, or make it at this `level`. Raises CannotStart.
@@ -82,7 +83,7 @@ def open_folder(
     `of_nodes` are the directories of the processes that this one starts. All migrate, or none.
     """
     with cannot_start(FolderRefused):
-        folders.migrate([path, *of_nodes], keys, cluster_id)
+        folders.migrate([path, *of_nodes], keys, cluster_id, pool_key)
         now = machine.clock().now()
         return machine.part(DataFolder)(
             path, create=True, now=now, level=level, steps=list(FOLDER_STEPS)

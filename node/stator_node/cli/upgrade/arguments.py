@@ -6,6 +6,7 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.cli import options
 from stator_node.cli.command import Command, run_of, settings_from
 from stator_node.cli.server_flags import add_endpoint
 from stator_node.features.encryption import flags as key_flags
@@ -27,6 +28,7 @@ class CheckSettings:
     cluster_id: str | None
     keys: KeySettings
     access_keys: Path | None
+    pool_key: Path | None
 
 
 def _add_upgrade(parser: argparse.ArgumentParser) -> None:
@@ -46,6 +48,7 @@ def _add_check(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--access-keys", type=Path, metavar="FILE", help="a file of keys that must be understood"
     )
+    options.add_pool_key(parser)
     key_flags.add(parser)
 
 
@@ -55,7 +58,9 @@ def _settings(
     if parsed.action != "check":
         return settings_from(UpgradeSettings, parsed)
     keys = key_flags.settings_of(parser, parsed)
-    return CheckSettings(parsed.folder, parsed.cluster_id, keys, parsed.access_keys)
+    return CheckSettings(
+        parsed.folder, parsed.cluster_id, keys, parsed.access_keys, parsed.pool_key
+    )
 
 
 def _run(settings: UpgradeSettings | CheckSettings) -> int:

@@ -50,6 +50,8 @@ def _obstacles_of_folder(settings: CheckSettings) -> list[str]:
     if not any(found):
         control, nodes = settings.folder / "control", sorted(settings.folder.glob("node-*"))
         found.append(_obstacle(partial(checks.check_control_store, control, nodes, keys)))
+        due = [path for path in nodes if (path / "FORMAT").exists() and folders.is_due(path)]
+        found.append(_obstacle(partial(checks.check_pool_key, settings.pool_key, due, keys)))
     found.append(_obstacle(partial(checks.check_cluster, paths, settings.cluster_id)))
     return [obstacle for obstacle in found if obstacle]
 

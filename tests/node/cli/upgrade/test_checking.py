@@ -5,9 +5,11 @@ import os
 import pytest
 
 from stator_node.cli import commands
+from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.folder import locked
+from support import forked
 from support.storage.damaged_files import flip
-from support.storage.earlier_folders import change_format, recorded
+from support.storage.earlier_folders import change_format, contents, recorded
 
 
 @pytest.fixture
@@ -60,3 +62,19 @@ def test_it_names_a_line_of_the_access_keys_that_would_keep_gateways_from_starti
     code, (line,) = check(tmp_path / "absent", f"--access-keys={keys}")
 
     assert code == 1 and "line 2" in line
+
+
+@pytest.mark.long
+def test_three_zones_migrate_only_with_the_pool_key_of_their_account(check, tmp_path):
+    data = recorded(tmp_path, "workloads-three-zones")
+    make_keys(other := tmp_path / "other")
+    before = contents(data)
+
+    started = forked.run("local", "--zones=3", f"--folder={data}", "--port=0", "--grpc-port=0")
+
+    assert started.returncode == 1
+    assert "name its file with --pool-key" in started.stdout + started.stderr
+    assert contents(data) == before
+    assert "name its file with --pool-key" in check(data)[1][0]
+    assert "add it as a further line" in check(data, f"--pool-key={other}")[1][0]
+    assert check(data, f"--pool-key={tmp_path / 'key-pool'}") == (0, [])
