@@ -1251,9 +1251,9 @@ spec:
                   message: keys that begin with stator.dev/ are the operator's
                 - rule: '!(''app.kubernetes.io/name'' in self) && !(''app.kubernetes.io/component'' in
                     self) && !(''app.kubernetes.io/instance'' in self) && !(''app.kubernetes.io/managed-by''
-                    in self) && !(''stator.dev/min-release'' in self)'
+                    in self)'
                   message: the operator sets the labels app.kubernetes.io/name, app.kubernetes.io/component,
-                    app.kubernetes.io/instance, app.kubernetes.io/managed-by, stator.dev/min-release
+                    app.kubernetes.io/instance, app.kubernetes.io/managed-by
               podAnnotations:
                 type: object
                 description: Annotations of all pods.
@@ -2494,9 +2494,9 @@ spec:
                       message: keys that begin with stator.dev/ are the operator's
                     - rule: '!(''app.kubernetes.io/name'' in self) && !(''app.kubernetes.io/component''
                         in self) && !(''app.kubernetes.io/instance'' in self) && !(''app.kubernetes.io/managed-by''
-                        in self) && !(''stator.dev/min-release'' in self)'
+                        in self)'
                       message: the operator sets the labels app.kubernetes.io/name, app.kubernetes.io/component,
-                        app.kubernetes.io/instance, app.kubernetes.io/managed-by, stator.dev/min-release
+                        app.kubernetes.io/instance, app.kubernetes.io/managed-by
                   podAnnotations:
                     type: object
                     description: Annotations of gateways and cache nodes, on top of the pool's.

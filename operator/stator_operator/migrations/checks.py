@@ -94,6 +94,7 @@ def check_pod(pool: Pool, check: Check) -> Object:
         "upgrade",
         "check",
         f"--folder={FOLDER}",
+        "--may-be-missing",
         f"--cluster-id={pool.cluster_id}",
         keys,
     ]

@@ -166,6 +166,7 @@ def test_each_volume_is_checked_read_only_with_its_keys_and_the_image_on_each_ma
             "upgrade",
             "check",
             "--folder=/data/stator",
+            "--may-be-missing",
             "--cluster-id=u-1",
             "--access-keys=/etc/stator/access-keys/access-keys",
             keys,

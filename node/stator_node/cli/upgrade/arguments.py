@@ -29,6 +29,7 @@ class CheckSettings:
     keys: KeySettings
     access_keys: Path | None
     pool_key: Path | None
+    may_be_missing: bool
 
 
 def _add_upgrade(parser: argparse.ArgumentParser) -> None:
@@ -43,6 +44,9 @@ def _add_upgrade(parser: argparse.ArgumentParser) -> None:
 def _add_check(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--folder", type=Path, required=True, help="as its server has it, which may be running"
+    )
+    parser.add_argument(
+        "--may-be-missing", action="store_true", help="pass without the folder, as on a new volume"
     )
     parser.add_argument("--cluster-id", help="the cluster that a node's directory must belong to")
     parser.add_argument(
@@ -59,7 +63,12 @@ def _settings(
         return settings_from(UpgradeSettings, parsed)
     keys = key_flags.settings_of(parser, parsed)
     return CheckSettings(
-        parsed.folder, parsed.cluster_id, keys, parsed.access_keys, parsed.pool_key
+        parsed.folder,
+        parsed.cluster_id,
+        keys,
+        parsed.access_keys,
+        parsed.pool_key,
+        parsed.may_be_missing,
     )
 
 

@@ -26,7 +26,11 @@ PAUSE_SECONDS: Final = 0.1
 
 def run(settings: CheckSettings) -> int:
     """Returns the exit code."""
-    obstacles = _obstacles_of_folder(settings) if settings.folder.exists() else []
+    obstacles = []
+    if settings.folder.exists():
+        obstacles += _obstacles_of_folder(settings)
+    elif not settings.may_be_missing:
+        obstacles.append(f"there is no {settings.folder}: give --folder as its server has it")
     try:
         if settings.access_keys is not None:
             read_keys(settings.access_keys)

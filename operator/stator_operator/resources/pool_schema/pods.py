@@ -18,7 +18,9 @@ from stator_operator.resources.schema import (
     object_name,
 )
 
-OWN_LABELS = tuple(label for label in naming.labels("", "") if label != naming.POOL_LABEL)
+OWN_LABELS = tuple(
+    label for label in naming.labels("", "") if not label.startswith(f"{naming.GROUP_LABEL}/")
+)
 OWN_VARIABLES = ("POD_IP", "POD_NAME", "STATOR_ZONE")
 
 _NOT_OURS = Rule(

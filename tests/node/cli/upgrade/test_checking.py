@@ -49,17 +49,18 @@ def test_it_names_the_reason_of_each_directory(check, tmp_path):
 
 
 def test_a_new_volume_has_nothing_to_migrate_and_a_foreign_one_is_refused(check, tmp_path):
-    assert check(tmp_path / "absent") == check(tmp_path) == (0, [])
+    assert check(tmp_path / "absent", "--may-be-missing") == check(tmp_path) == (0, [])
+    assert check(tmp_path / "mistyped")[0] == 1
     (tmp_path / "letters.txt").touch()
     assert check(tmp_path)[0] == 1
 
 
 def test_it_names_a_line_of_the_access_keys_that_would_keep_gateways_from_starting(check, tmp_path):
     (keys := tmp_path / "keys").write_text("AKIAEXAMPLE0000000001 secret\n")
-    assert check(tmp_path / "absent", f"--access-keys={keys}") == (0, [])
+    assert check(tmp_path / "absent", "--may-be-missing", f"--access-keys={keys}") == (0, [])
     keys.write_text("AKIAEXAMPLE0000000001 secret\nthis is the key of the shop\n")
 
-    code, (line,) = check(tmp_path / "absent", f"--access-keys={keys}")
+    code, (line,) = check(tmp_path / "absent", "--may-be-missing", f"--access-keys={keys}")
 
     assert code == 1 and "line 2" in line
 
