@@ -2961,8 +2961,8 @@ spec:
                   keepDeletedSeconds:
                     type: integer
                     format: int64
-                    description: How long a deleted table can be undeleted, from format level 3 on. Without
-                      it, a day. 0 keeps none. A change holds for later deletions, and restarts no pod.
+                    description: How long a deleted table can be undeleted. Without it, a day. 0 keeps
+                      none. A change holds for later deletions, and restarts no pod.
                     minimum: 0
                     maximum: 3024000
                   replaceAfterSeconds:

@@ -166,7 +166,7 @@ SPEC = Structure(
             " counted. A change restarts the pods one by one."
         ),
         "keepDeletedSeconds": Integer(
-            "How long a deleted table can be undeleted, from format level 3 on. Without it, a day."
+            "How long a deleted table can be undeleted. Without it, a day."
             " 0 keeps none. A change holds for later deletions, and restarts no pod.",
             0,
             KEPT_SECONDS_MAX,

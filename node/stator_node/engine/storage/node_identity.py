@@ -38,7 +38,7 @@ class NodeIdentity:
 def take(path: Path, identity: NodeIdentity) -> None:
     """Claim a directory for this node, or check that it is this node's. Raises FolderRefused.
 
-    A directory without an identity is new, or from a release that wrote none.
+    A directory without an identity gets this one.
     """
     found = read(path)
     if found is None:

@@ -43,7 +43,7 @@ class DeletedTables:
     def __init__(self, catalog: Catalog, view: ClusterView) -> None:
         self._catalog = catalog
         self._view = view
-        self._seen_at: dict[int, float] = {}  # Below format level 3, a deletion records no time.
+        self._seen_at: dict[int, float] = {}  # for deletions that have no recorded time
 
     def round(self, gone: Container[int], now: float) -> None:
         """`gone` has the tables and indexes of which no partition is left. Raises StorageFailed."""

@@ -286,6 +286,7 @@ def _corrected(
     def confirms(replica: ReportedReplica) -> bool:
         """The partitions of a deleted index are told nothing more, so no index confirms."""
         partition = replica.descriptor
+        # A lone voter may have been recovered without the mark.
         is_recovered = replica.is_unconfirmed or len(partition.voters) == 1
         is_of_table = partition.table_identifier == replica.table.identifier
         return is_of_table and view.leads(replica) and not is_recovered
