@@ -27,7 +27,9 @@ WITH_LOCAL_INDEX = INDEXED | {
 
 
 def stored(pool):
-    return len([*pool.storing[0].store.cursor("items", b"\0\0\0\1", b"\0\0\1\0")])
+    """Of the node that is furthest, because a follower applies its entries late."""
+    bounds = b"\0\0\0\1", b"\0\0\1\0"
+    return max(len([*node.store.cursor("items", *bounds)]) for node in pool.storing)
 
 
 async def until_stored(pool, count):
