@@ -119,9 +119,9 @@ class RecoveryWorld(ControlWorld):
             node.cut_power()
         super()._restart(node, life)
 
-    def until_excluded(self, *names):
+    def until_excluded(self, *names, seconds=3):
         """Wait until these nodes have ended by themselves."""
-        self.until(lambda: not any(self.world.nodes[name].running for name in names), 3)
+        self.until(lambda: not any(self.world.nodes[name].running for name in names), seconds)
 
     def until_whole(self):
         self.until(lambda: not self._why_not_whole(), 50, self._why_not_whole)

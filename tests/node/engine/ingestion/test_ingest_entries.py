@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from stator_core.engine.partitions.changes import learner_body
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.storage.staged_files.kept_files import MemoryKeptFiles
@@ -47,7 +48,8 @@ async def test_a_file_is_ingested_again_if_its_entry_was_not_durably_applied(fil
 @filling()
 async def test_a_file_is_deleted_only_when_its_entry_is_durably_applied(fill):
     async def look(kept):
-        unsynced.append([each for each in kept._store._unsynced if each[0] == "log"])
+        logged = (key for family, key, _ in kept._store._unsynced if family == "log")
+        unsynced.append([key for key in logged if int.from_bytes(key[:8]) != SYSTEM_PARTITION])
 
     unsynced = []
     fill.around(file_sinks._Staging, "stage", before=lambda _: asyncio.sleep(5), at=2)

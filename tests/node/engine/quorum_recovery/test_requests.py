@@ -31,7 +31,8 @@ def test_one_restarted_process_that_knows_stops_them_for_good(informed):
         pool.stop("n1", "c1")
 
         pool.start("n2", "n3", informed)
-        pool.until_excluded("n2", "n3")
+        # A supervisor's first look at the seeds only shows it whose pool they are.
+        pool.until_excluded("n2", "n3", seconds=4 if informed == "s1" else 3)
 
         pool.stop(informed)
         pool.start("n2", "n3", "c1", "s2")

@@ -260,8 +260,7 @@ async def disable_without_a_leader(music):
     await music.enable()
     music.function.is_away = True
     await music.put(1)
-    for pod in music.process.pods[1:]:
-        await pod.kill()
+    music.process.lose_tables()
     await music.restart()
     await asyncio.sleep(1)
 
@@ -271,7 +270,10 @@ async def disable_without_a_leader(music):
     assert "its lag is not known" in music.status.progress.problem
 
     music.function.is_away = False
-    await music.process.pods[1].start()
+    for pod in music.process.pods:
+        await pod.kill()
+        await pod.start()
+        await asyncio.sleep(1)
     await music.is_("DISABLED")
     assert music.function.numbers == [1]
 

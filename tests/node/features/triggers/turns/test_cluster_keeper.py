@@ -4,8 +4,7 @@ import asyncio
 
 import pytest
 
-from stator_core.engine.partitions import state as partition_state
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION, first_state
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from support.triggers.limited_calls import SlowHandler, limited
@@ -16,10 +15,11 @@ KEYS = [str(each) for each in range(9)]
 
 
 async def lead(music, partition_id, pod):
-    cluster = music.process
-    while (leader := cluster.leader(partition_id)) is not pod:
-        hosted = leader.partitions[partition_id]
-        hosted.hand_over(lambda node_id: node_id == pod.node_id)
+    hosted = [each.node.host.partitions[partition_id] for each in music.process.pods]
+    while not pod.node.host.partitions[partition_id].may_write:
+        for replica in hosted:
+            if replica.may_write:
+                replica.hand_over(lambda node_id: node_id == pod.node_id)
         await asyncio.sleep(0.3)
 
 
@@ -37,11 +37,6 @@ async def split(music, partition_id, third):
 async def begin(music, seconds):
     """The first node leads the table's one partition, and keeps the turns."""
     cluster = music.process
-    state = partition_state.to_json(first_state(tuple(pod.node_id for pod in cluster.pods)))
-    for pod in cluster.pods:
-        code = OperationCode.CREATE_PARTITION
-        cluster.links.request(pod.node_id, SYSTEM_PARTITION, code, 0, state, 1)
-    await asyncio.sleep(1)
     music.kept.functions.of_flags["f"] = limited(1)
     music.function.handler = handler = SlowHandler(seconds)
     await music.add()
