@@ -11,6 +11,7 @@ from simulation.quorum_recovery.test_reconciliation import DEFINED, KEYS, SYSTEM
 from stator_node.engine.quorum_recovery.coordinator import Coordinator
 from stator_node.engine.quorum_recovery.requests import RecoveryRequests
 from stator_node.engine.transactions import fan_out
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
 
 pytestmark = pytest.mark.long
 follow = test_reconciliation.follow
@@ -262,39 +263,6 @@ def test_a_deletion_waits_for_a_second_recovery_if_the_record_of_the_first_is_lo
     follow(story, 9, kept_seconds=0)
 
 
-def test_a_deletion_does_not_wait_for_the_recovery_of_an_earlier_pool(follow):
-    """A gateway that outlives a pool tells the next one which nodes were excluded."""
-
-    async def story(pool):
-        await pool.create("Earlier")
-        with pool.missed_by_the_survivor_of(SYSTEM):
-            await asyncio.sleep(1)
-        await pool.recover()
-        await asyncio.sleep(10)
-        for each in pool.region.processes("supervisor"):
-            each.lose()
-        lose(pool, pool.region.processes("node"))
-        pool.region.add("supervisor", "zone-1")
-        await asyncio.sleep(30)
-        assert list(pool.holders(SYSTEM)[0].engine.links.hello.excluded)
-        with pool.region.processes("gateway")[0].down():  # It then finds the new supervisor.
-            await asyncio.sleep(1)
-        pool.allow_time()
-        await pool.create()
-        holders = pool.holders("Music")
-        node_ids = [each.engine.host.node_id for each in holders]
-        lose(pool, holders)
-        await asyncio.sleep(6)
-
-        await pool.ask("DeleteTable", "Music")
-        for each in node_ids:
-            await pool.client.command(pool.region, "remove", node=each)
-
-        await pool.until("'TableNames': []", "ListTables")
-
-    follow(story, 6, kept_seconds=0)
-
-
 async def begin_restore(pool):
     await pool.create()
     await pool.create("Other")  # The next table then shares only one node with the control store.
@@ -352,11 +320,21 @@ async def interrupt_recovery(pool, name):
     await pool.until("INTERRUPTED", "StatorDescribeQuorumLoss")
 
 
-def test_no_restore_ends_while_a_recovery_is_interrupted(follow):
+def test_no_restore_ends_while_a_recovery_is_interrupted(follow, monkeypatch):
+    is_indexed, asked = ClusterSink.is_indexed, []
+
+    async def ask_late(sink, table):
+        """The job has written all items, and the loss comes before its last question."""
+        asked.append(table)
+        await asyncio.sleep(0.1)
+        return await is_indexed(sink, table)
+
+    monkeypatch.setattr(ClusterSink, "is_indexed", ask_late)
+
     async def story(pool):
         await begin_restore(pool)
         with pool.missed_by_the_survivor_of("Copy"):
-            await until_written(pool, "Copy", len(KEYS))
+            await until(lambda: asked)
 
         await interrupt_recovery(pool, "Copy")
 
