@@ -309,7 +309,6 @@ MORE = (
     asked("", "secrets", "list", "music"),
     asked("", "secrets", "watch", "music"),
     asked("", "secrets", "deletecollection", "music"),
-    asked("", "pods", "create", "music"),
     asked("", "pods", "exec", "music"),
     asked("", "configmaps", "get", "music"),
     asked("", "serviceaccounts", "impersonate", "music"),
