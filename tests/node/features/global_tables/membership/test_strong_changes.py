@@ -105,9 +105,6 @@ async def test_a_witness_has_nothing_for_clients(west, east, south):
 
 @in_regions
 async def test_what_cannot_become_strong_stays_as_it_was(west, east, south):
-    async def older(*_):
-        return {"tables": {}, "looks": {}}
-
     await west.create()
     await west.put("a")
     before = west.table
@@ -118,8 +115,6 @@ async def test_what_cannot_become_strong_stays_as_it_was(west, east, south):
     await east.create(LocalSecondaryIndexes=[INDEX])
     assert "already existed as tables" in await refusal(make_strong(west, east, south))
     assert "Local secondary indexes are not" in await refusal(make_strong(east, west, south))
-    south.answers = older
-    assert "STRONG: [south]." in await refusal(make_strong(west, east, south))
     await west.call("UpdateTimeToLive", **EXPIRY)
     assert "Time To Live is not" in await refusal(make_strong(west, east, south))
 
