@@ -229,7 +229,8 @@ def test_each_request_names_the_owner_under_its_signature(s3):
     assert set(s3.owners) == {"1" * 12}
 
 
-def test_only_amazon_s3_is_trusted_to_check_another_accounts_bucket(s3, tmp_path):
+def test_only_amazon_s3_is_trusted_to_check_another_accounts_bucket(s3, tmp_path, monkeypatch):
+    monkeypatch.delenv("AWS_ENDPOINT_URL", raising=False)  # The quickstart exports it.
     terms = Terms(owner="1" * 12, is_foreign=True)
     at_aws = replace(beside(tmp_path), archive="s3://own", credentials=tmp_path, region="eu-west-1")
 
