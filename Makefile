@@ -196,7 +196,7 @@ proto: setup # regenerate the gRPC code from proto/
 	$(BIN)/python -m grpc_tools.protoc --proto_path=proto \
 		--python_out=node/stator_node/api/generated \
 		--pyi_out=node/stator_node/api/generated \
-		proto/stator/v1/data.proto proto/stator/kms/plugin.proto
+		proto/stator/v1/data.proto proto/stator/v1/stream.proto proto/stator/kms/plugin.proto
 	$(BIN)/python proto/write_client_types.py node/stator_node/client/types.py
 
 crds: setup # write crds/ and the chart's rules again from operator/stator_operator

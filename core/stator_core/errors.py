@@ -242,5 +242,9 @@ class InternalServerError(DynamoDBError):
     http_status = 500
 
 
+class OutcomeUnknown(InternalServerError):
+    """A write may have happened, and cannot be sent again safely. DynamoDB has no such error."""
+
+
 class ServiceUnavailable(DynamoDBError):
     http_status = 503

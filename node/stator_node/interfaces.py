@@ -91,6 +91,7 @@ class Caller:
     receipt: Receipt | None = field(default=None, compare=False)
     absent_tables: tuple[str, ...] = field(default=(), compare=False)
     reason: str = ""  # the operator's, for the audit of a deletion; no client can give one
+    is_resent: bool = False  # an earlier attempt with this `invocation` may have taken effect
 
 
 TABLE_APPEARED: Final = "The table has appeared since the request was authorized: try again."

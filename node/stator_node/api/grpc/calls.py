@@ -43,6 +43,7 @@ from stator_node.api.grpc import signature as grpc_signature
 from stator_node.api.grpc.contract import OPERATIONS, SERVICE, Operation
 from stator_node.api.grpc.convert import JSON
 from stator_node.api.grpc.limits import GrpcLimits
+from stator_node.api.grpc.signing import ACCESS_KEY, AUTHORIZATION, ROLE
 from stator_node.api.grpc.values import TooManyValues
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.origins import USER_AGENT, grpc_origin
@@ -63,9 +64,7 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 from stator_node.web_pages import NOT_LISTED
 
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
-AUTHORIZATION = "authorization"
 REQUEST_ID = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
-ROLE = "x-stator-role"  # that a bearer token is to be a session of
 
 TOO_MANY_VALUES = "The request holds too many attribute values."
 
@@ -264,7 +263,7 @@ class GrpcCalls:
     def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
         """Return a bearer token's caller, or None if there is no token or it is for a proxy."""
         shown, bearers = metadata.get(AUTHORIZATION), self._bearers
-        if shown is None or bearers is None or grpc_signature.ACCESS_KEY in metadata:
+        if shown is None or bearers is None or ACCESS_KEY in metadata:
             return None
         scheme, _, token = str(shown).partition(" ")
         is_open = self._access_keys.accepts_any and not bearers.has_providers()

@@ -86,6 +86,7 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     errors.ReplicaNotFoundException: Code.NOT_FOUND,
     errors.ReplicaAlreadyExistsException: Code.ALREADY_EXISTS,
     errors.InternalServerError: Code.INTERNAL,
+    errors.OutcomeUnknown: Code.INTERNAL,
     errors.ServiceUnavailable: Code.UNAVAILABLE,
 }
 CLASS_OF = {cls.name(): cls for cls in STATUS_OF}

@@ -1,22 +1,12 @@
-"""Signs and verifies gRPC requests: three metadata entries, one HMAC over the request's bytes.
+"""Verifies the signatures of gRPC messages, which `signing.py` describes.
 
-Arrives: the method, the serialized request and the metadata. Leaves: the access key that signed it.
-The client signs, `calls.py` verifies. The scheme, and why it is not SigV4, is written down in
-docs/design/network.md. Whoever ports it to another language needs only
-`string_to_sign` and the names below:
-
-    x-stator-access-key   the access key's identifier
-    x-stator-date         when it was signed, UTC: 20261120T093000Z
-    x-stator-signature    hex of HMAC-SHA256(secret access key, string to sign)
-    x-stator-session-token   of temporary keys only
-
+Arrives: the method, the message's bytes and the metadata. Leaves: the access key that signed it.
 A signature is good for fifteen minutes either way of its date, as SigV4's is.
 """
 
 from __future__ import annotations
 
 import datetime as dt
-import hashlib
 import hmac
 from collections.abc import Mapping
 
@@ -28,35 +18,23 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_node.api.access_keys import AccessKey, AccessKeys
+from stator_node.api.grpc.signing import (
+    ACCESS_KEY,
+    DATE,
+    DATE_FORMAT,
+    SESSION_TOKEN,
+    SIGNATURE,
+    date_of,
+    signature_of,
+)
 from stator_node.api.sigv4 import MISMATCH, check_age
-from stator_node.api.sigv4_claim import basic_format
-
-ALGORITHM = "STATOR-HMAC-SHA256"
-ACCESS_KEY = "x-stator-access-key"
-DATE = "x-stator-date"
-SIGNATURE = "x-stator-signature"
-SESSION_TOKEN = "x-stator-session-token"
-DATE_FORMAT = "%Y%m%dT%H%M%SZ"
-
-
-def string_to_sign(
-    method: str, date: str, access_key: str, session_token: str, request: bytes
-) -> str:
-    """Six lines that say everything about a request; the token's line is empty if there is none."""
-    digest = hashlib.sha256(request).hexdigest()
-    return f"{ALGORITHM}\n{method}\n{date}\n{access_key}\n{session_token}\n{digest}"
-
-
-def signature_of(secret: str, text: str) -> str:
-    return hmac.digest(secret.encode(), text.encode(), "sha256").hex()
 
 
 def sign(key: AccessKey, method: str, request: bytes, now: float) -> tuple[tuple[str, str], ...]:
     """The metadata of one request. `now` is in seconds since the epoch."""
-    date = basic_format(now).decode()
+    date = date_of(now)
     token = key.session_token or ""
-    text = string_to_sign(method, date, key.access_key_id, token, request)
-    signature = signature_of(key.secret_access_key, text)
+    signature = signature_of(key.secret_access_key, method, date, key.access_key_id, token, request)
     metadata = ((ACCESS_KEY, key.access_key_id), (DATE, date), (SIGNATURE, signature))
     return (*metadata, (SESSION_TOKEN, token)) if token else metadata
 
@@ -95,8 +73,7 @@ def verify(
     key = keys.find(access_key, token)
     if key is None or not hmac.compare_digest((key.session_token or "").encode(), token.encode()):
         raise UnrecognizedClientException("The security token included in the request is invalid.")
-    text = string_to_sign(method, date, access_key, token, request)
-    expected = signature_of(key.secret_access_key, text)
+    expected = signature_of(key.secret_access_key, method, date, access_key, token, request)
     if not hmac.compare_digest(expected.encode(), signature.encode()):
         raise InvalidSignatureException(MISMATCH)
     if key.expiration is not None and key.expiration <= now:

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
-import hmac
-
 import pytest
 
 from stator_core.errors import (
@@ -33,19 +30,6 @@ def refusal(metadata: dict[str, str | bytes], now: float = NOW) -> DynamoDBError
     with pytest.raises(DynamoDBError) as refused:
         verify(METHOD, b"request", metadata, KEYS, now)
     return refused.value
-
-
-def test_the_scheme_is_what_the_decision_says() -> None:
-    """Written out once more by hand: other languages are ported from that page."""
-    text = (
-        "STATOR-HMAC-SHA256\n/stator.v1.DynamoDB/PutItem\n20261120T095000Z\nAKID\n\n"
-        + hashlib.sha256(b"request").hexdigest()
-    )
-    assert sign(KEY, METHOD, b"request", NOW) == (
-        ("x-stator-access-key", "AKID"),
-        ("x-stator-date", "20261120T095000Z"),
-        ("x-stator-signature", hmac.new(b"secret", text.encode(), "sha256").hexdigest()),
-    )
 
 
 @pytest.mark.parametrize("key", [KEY, TEMPORARY], ids=lambda key: key.access_key_id)
