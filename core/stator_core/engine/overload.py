@@ -2,7 +2,7 @@
 
 A long queue serves a burst, but in a lasting overload it only makes every answer late. So once a
 queue has proved to be overloaded, it holds no more than it serves in some hundredths of a second,
-and the rest is refused on arrival. `api/http/admission.py` in the node carries that out.
+and the rest is refused on arrival. `api/admission.py` in the node carries that out.
 
 Refusing costs time, and fewer requests under way make smaller batches, so less is served than
 before. That must not keep the overload alive: it ends as soon as arrivals fall below `rate`, which

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from stator_node import machine, periodic
 from stator_node.api.access_keys import AccessKeys
+from stator_node.api.admission import Admission
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.api.http import clock_endpoint
 from stator_node.api.http.connection_server import Sockets
@@ -71,11 +72,8 @@ class ClientServers:
         verifier = SignatureVerifier(access_keys, clock, account=account)
         tracing = Tracing(settings.telemetry)
         executor = tracing.before(executor)
-        origins = settings.cors_origins
-        if origins is None:  # As at AWS any page may call, but only where it needs a secret.
-            is_open = access_keys.accepts_any or clock_endpoint.PATH in (extra_endpoints or ())
-            origins = THIS_MACHINE if is_open else (ANY,)
-        cors = Cors(origins)
+        is_open = access_keys.accepts_any or clock_endpoint.PATH in (extra_endpoints or ())
+        cors = _cors(settings, is_open)
         make_http = partial(
             HttpServer,
             executor,
@@ -88,7 +86,8 @@ class ClientServers:
             sample=tracing.sample,
             turned_away=turned_away,
         )
-        http = make_http()
+        admission = Admission()
+        http = make_http(admission=admission)
 
         def make_calls(address: str) -> GrpcCalls:
             from stator_node.api.grpc.calls import GrpcCalls
@@ -106,6 +105,7 @@ class ClientServers:
                 bearers=None if directory is None else Bearers(directory, clock),
                 turned_away=turned_away,
                 admits_page=cors.admits,
+                admission=admission,
             )
 
         grpc = machine.part(GrpcServer)(
@@ -152,3 +152,10 @@ class ClientServers:
             self.renewal.cancel()
         await asyncio.gather(self.http.stop(DRAIN_SECONDS), self.grpc.stop(DRAIN_SECONDS))
         await self.tracing.close()
+
+
+def _cors(settings: LocalSettings | GatewaySettings, is_open: bool) -> Cors:
+    """By default any page may call, as at AWS, but only where it needs a secret."""
+    if settings.cors_origins is not None:
+        return Cors(settings.cors_origins)
+    return Cors(THIS_MACHINE if is_open else (ANY,))

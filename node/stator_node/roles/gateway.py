@@ -83,7 +83,7 @@ class TurnedAway(Protocol):
 
 
 class RequestQueue(Protocol):
-    """Where requests wait before they are begun: `http/admission.py`, `throttling/fairness.py`."""
+    """Where requests wait before they are begun: `api/admission.py`, `throttling/fairness.py`."""
 
     @property
     def waiting(self) -> int: ...

@@ -9,8 +9,8 @@ import grpc
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_node.api.admission import BEGUN_PER_TURN_MAX
 from stator_node.api.grpc.contract import OPERATIONS
-from stator_node.api.http.admission import BEGUN_PER_TURN_MAX
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.disk_reads.misses import NotInMemory

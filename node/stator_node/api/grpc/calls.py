@@ -38,6 +38,7 @@ from stator_core.errors import (
 )
 from stator_core.model.values.rules import NESTING
 from stator_node.api.access_keys import RELOAD_SECONDS, AccessKeys
+from stator_node.api.admission import Admission
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc import signature as grpc_signature
 from stator_node.api.grpc.contract import OPERATIONS, SERVICE, Operation
@@ -123,8 +124,10 @@ class GrpcCalls:
         bearers: Bearers | None = None,
         turned_away: RefusalCallback = ignore_refusal,
         admits_page: Callable[[bytes], bool] = lambda _: False,
+        admission: Admission | None = None,
     ) -> None:
         self.requests_under_way = 0
+        self.admission = admission or Admission()
         self._executor = executor
         self._access_keys = access_keys
         self._clock = clock

@@ -17,7 +17,7 @@ from dataclasses import replace
 from typing import Final, Protocol, cast
 
 from stator_core.errors import ServiceUnavailable
-from stator_node.api.http.admission import Queue
+from stator_node.api.admission import Queue
 from stator_node.api.http.limits import (
     LONG_READ_BYTES,
     PARSE_SLICE_BYTES,

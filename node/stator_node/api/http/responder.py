@@ -16,7 +16,7 @@ from functools import partial
 from typing import Final, Protocol
 
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_node.api.http.admission import Admission, UnderWay
+from stator_node.api.admission import Admission, UnderWay
 from stator_node.api.http.codings import compress
 from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (

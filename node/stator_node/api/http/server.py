@@ -11,7 +11,7 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from stator_node.api.http.admission import Admission
+from stator_node.api.admission import Admission
 from stator_node.api.http.connection import HttpConnection
 from stator_node.api.http.connection_server import ConnectionServer, Sockets
 from stator_node.api.http.cors import Cors
@@ -48,12 +48,13 @@ class HttpServer(ConnectionServer[HttpConnection]):
         turned_away: RefusalCallback = ignore_refusal,
         cache: CachePort = "",
         cors: Cors | None = None,
+        admission: Admission | None = None,
     ) -> None:
         super().__init__(limits or HttpLimits(), clock)
         self._ages = self.limits.connection_ages()
         self.cache = cache
         self.cors = cors or Cors()
-        self.admission = Admission()
+        self.admission = admission or Admission()
         self.executor = executor
         self.turned_away = turned_away
         self.answers = Answers(RequestIds(os.urandom).next)

@@ -90,7 +90,7 @@ class Queue:
 
 
 class Admission:
-    """Decides when the requests of one HTTP server begin."""
+    """Decides when a gateway's requests begin, whether they come by HTTP or by gRPC."""
 
     def __init__(self) -> None:
         self.waiting = 0

@@ -8,8 +8,8 @@ from functools import partial
 import orjson
 import pytest
 
-from stator_node.api.http import admission
-from stator_node.api.http.admission import UNDER_WAY_MAX, WAITING_MAX, WAITING_MIN, Admission
+from stator_node.api import admission
+from stator_node.api.admission import UNDER_WAY_MAX, WAITING_MAX, WAITING_MIN, Admission
 from stator_node.api.http.connection import HttpConnection
 from stator_node.api.http.parser import RequestParser
 from support import virtual_time
