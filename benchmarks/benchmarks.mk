@@ -3,6 +3,7 @@
 
 DYNOXIDE := $(STATOR_CACHE)/dynoxide-3.2.0/bin/dynoxide
 ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
+GO_LOAD := $(STATOR_CACHE)/go_load/go_load
 GO := $(firstword $(wildcard /usr/local/go/bin/go /usr/lib/go/bin/go) go)
 DYNALITE := $(STATOR_CACHE)/dynalite-4.0.0/node_modules/dynalite/cli.js
 OPENSEARCH_PY := $(STATOR_CACHE)/opensearch-py-3.0.0
@@ -13,13 +14,13 @@ VALKEY := $(STATOR_CACHE)/valkey/bin/valkey-server
 bench-list: ## name the benchmarks
 	@awk -F ':.*## ' '/^bench-[a-z-]+:.*## / { printf "  %-15s %s\n", substr($$1, 7), $$2 }' benchmarks/benchmarks.mk
 
-bench-all: setup compiled $(DYNOXIDE) etcd ## write docs/performance.md and the figures of other pages, for both builds, in an hour; resumes (OPTIONS="--again overload")
+bench-all: setup compiled $(DYNOXIDE) etcd $(GO_LOAD) ## write docs/performance.md and the figures of other pages, for both builds, in an hour; resumes (OPTIONS="--again overload")
 	$(BIN)/python benchmarks/page_run.py $(OPTIONS)
 
-bench-smoke: setup compiled $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
+bench-smoke: setup compiled $(DYNOXIDE) etcd $(GO_LOAD) ## the same with tiny durations, written into .bench/
 	$(BIN)/python benchmarks/page_run.py --smoke $(OPTIONS)
 
-bench-parts: setup compiled $(if $(filter speed no-sync,$(PARTS)),$(DYNOXIDE)) $(if $(filter speed partitions-100,$(PARTS)),etcd) ## measure some parts into those pages, and keep the others: PARTS="latencies overload"
+bench-parts: setup compiled $(if $(filter speed no-sync,$(PARTS)),$(DYNOXIDE)) $(if $(filter speed partitions-100,$(PARTS)),etcd) $(if $(filter interfaces,$(PARTS)),$(GO_LOAD)) ## measure some parts into those pages, and keep the others: PARTS="latencies overload"
 	$(BIN)/python benchmarks/page_run.py --only $(PARTS) $(OPTIONS)
 
 bench-bill: setup compiled ## write the monthly bill into the sizing page, in ten minutes
@@ -39,6 +40,9 @@ bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 
 bench-overload: setup ## answers and refusals at twice the maximum throughput, in two minutes
 	$(BIN)/python benchmarks/overload.py $(OPTIONS)
+
+bench-interfaces: setup compiled $(GO_LOAD) ## HTTP, gRPC and the Python client, with their aims, in six minutes; needs Go (OPTIONS="--operations GetItem --items small")
+	PYTHONPATH=benchmarks $(BIN)/python -m interfaces --tree .compiled $(OPTIONS)
 
 bench-shapes: setup ## aged servers, queues, large items and lopsided keys, each with its aim (OPTIONS="queue --zones 1 --scale 0.1")
 	PYTHONPATH=benchmarks $(BIN)/python -m shapes $(OPTIONS)
@@ -154,6 +158,15 @@ $(DYNOXIDE):
 $(ETCD_LOAD): benchmarks/etcd_load/main.go benchmarks/etcd_load/go.mod
 	mkdir -p $(dir $@)
 	cd benchmarks/etcd_load && $(GO) build -buildvcs=false -trimpath -o $@ .
+
+# It is built from a copy, so that the generated messages stay out of the tree.
+$(GO_LOAD): $(wildcard benchmarks/interfaces/go_load/* proto/stator/v1/*.proto) | .venv/bin/pip
+	rm -rf $(@D)/source && mkdir -p $(@D) && cp -r benchmarks/interfaces/go_load $(@D)/source
+	$(GO) build -C $(@D)/source -buildvcs=false -trimpath -o $(@D)/ tool
+	$(BIN)/python -m grpc_tools.protoc --proto_path=proto --plugin=$(@D)/protoc-gen-go --go_out=$(@D)/source \
+		--go_opt=module=load,Mstator/v1/data.proto=load/statorv1,Mstator/v1/stream.proto=load/statorv1 \
+		stator/v1/data.proto stator/v1/stream.proto
+	$(GO) build -C $(@D)/source -buildvcs=false -trimpath -o $@ .
 
 $(DYNALITE):
 	mkdir -p $(STATOR_CACHE)/dynalite-4.0.0

@@ -50,6 +50,7 @@ class Server:
     port: int = 0
     process: subprocess.Popen[bytes] | None = None
     tls: ssl.SSLContext | None = None  # for a server that takes only HTTPS
+    grpc_port: int = 0
 
     def start(self, parent: Path, data: Path | None = None) -> float:
         """Start it in a new folder below `parent`, empty or with a copy of this data folder.
@@ -72,8 +73,8 @@ class Server:
         """Start it on the folder that it has. Returns the seconds to its first answer."""
         folder = self.folder
         assert folder is not None
-        self.port = free_port()
-        values = {"PORT": str(self.port), "GRPC_PORT": str(free_port()), "FOLDER": str(folder)}
+        self.port, self.grpc_port = free_port(), free_port()
+        values = {"PORT": str(self.port), "GRPC_PORT": str(self.grpc_port), "FOLDER": str(folder)}
         words = [fill(word, values) for word in self.words]
         log = (folder / "log").open("ab")
         started = time.perf_counter()
