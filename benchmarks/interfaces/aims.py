@@ -13,7 +13,7 @@ from pathlib import Path
 from harness.comparison import Turn
 from harness.load import Connections
 from harness.servers import SIGNER
-from interfaces.loads import Bench, Target, go_load, line_of, python_program, rate
+from interfaces.loads import Bench, Callers, Target, go_load, line_of, python_program, rate
 from interfaces.workloads import PAGE, SMALL, Workload, workload_of
 
 CALLERS = 64
@@ -37,10 +37,9 @@ def page_cost(bench: Bench) -> Rounds:
 
 def unary_cost(bench: Bench) -> Rounds:
     server = python_program(bench.run, "empty_server.py")
-    empty = bench.callers("empty", bench.saved(Workload("GetItem", [{}])), CALLERS)
-    empty = replace(
-        empty, program=go_load(bench.run), target=Target(server.pid, 0, line_of(server))
-    )
+    nothing = bench.saved(Workload("GetItem", [{}]))
+    target = Target(server.pid, port=0, grpc_port=line_of(server))
+    empty = Callers(go_load(bench.run), target, "empty", nothing, CALLERS)
     gets = _small(bench, "GetItem")
     sides = (bench.callers(interface, gets, CALLERS) for interface in ("unary", "http"))
     rounds = zip(*bench.turns(*sides, empty, length=0.5), strict=True)
@@ -50,10 +49,9 @@ def unary_cost(bench: Bench) -> Rounds:
 def python_rate(bench: Bench) -> Rounds:
     """boto3 has the number of threads that suits it better."""
     gets = _small(bench, "GetItem")
-    sides = [
-        bench.callers(interface, gets, CALLERS) for interface in ("async", "blocking", "boto3")
-    ]
-    tasks, threads, *boto3 = bench.turns(*sides, replace(sides[-1], count=FEW_THREADS), length=0.5)
+    sides = [bench.callers(name, gets, CALLERS) for name in ("async", "blocking", "boto3")]
+    sides.append(bench.callers("boto3", gets, FEW_THREADS))
+    tasks, threads, *boto3 = bench.turns(*sides, length=0.5)
     yield "async rate", _ratios(_rate, tasks, max(boto3, key=rate))
     yield "blocking rate", _ratios(_rate, threads, max(boto3, key=rate))
 

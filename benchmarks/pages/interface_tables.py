@@ -34,9 +34,9 @@ AIMS = {
 def aim_cells(name: str, rounds: Sequence[float]) -> list[str]:
     aim, figure = AIMS[name], round(statistics.median(rounds), 2)
     is_met = figure >= aim.bound if aim.is_least else figure <= aim.bound
+    bound = f"at least {aim.bound}" if aim.is_least else f"at most {aim.bound}"
     return [
         aim.text,
         f"{figure:.2f} ({min(rounds):.2f}\N{EN DASH}{max(rounds):.2f})",
-        f"at {'least' if aim.is_least else 'most'} {aim.bound}"
-        + ("" if is_met else ": **missed**"),
+        bound if is_met else f"{bound}: **missed**",
     ]

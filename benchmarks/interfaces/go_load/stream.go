@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
-	pb "stator/benchmarks/go_load/statorv1"
+	pb "stator/benchmarks/go_load/stator/v1"
 )
 
 const exchange = "/stator.v1.CallStream/Exchange"

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	pb "stator/benchmarks/go_load/statorv1"
+	pb "stator/benchmarks/go_load/stator/v1"
 )
 
 // See Workload in ../workloads.py.
