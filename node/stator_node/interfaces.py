@@ -75,8 +75,8 @@ class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
 
     `endpoint` is the host and port by which the client reached this server; it is needed
-    for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
-    be answered once. `trace` is there if the request is traced. The request was authorized as if
+    for DescribeEndpoints only. `invocation` is the id that all attempts of the call share, if it is
+    to be done once. `trace` is there if the request is traced. The request was authorized as if
     `absent_tables` did not exist, so a supervisor that has one of them answers `TABLE_APPEARED`.
     """
 
@@ -92,6 +92,7 @@ class Caller:
     absent_tables: tuple[str, ...] = field(default=(), compare=False)
     reason: str = ""  # the operator's, for the audit of a deletion; no client can give one
     is_resent: bool = False  # an earlier attempt with this `invocation` may have taken effect
+    invoked_at: float = 0.0  # when the server accepted this attempt, on the agreed clock; or 0
 
 
 TABLE_APPEARED: Final = "The table has appeared since the request was authorized: try again."

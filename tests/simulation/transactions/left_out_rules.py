@@ -8,11 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from stator_core.engine.transactions import steps
+from stator_core.engine.transactions import invocations, steps
 from stator_core.engine.transactions.messages import ABORTED, UNDECIDED
 from stator_core.model.formats.transaction_format import (
     DECISION,
-    MEMO,
     NO_DIGEST,
     Effect,
     read_lock,
@@ -191,10 +190,9 @@ def tokens_are_not_kept(honest, attempt, *more):
     return honest(attempt._replace(token=NO_DIGEST), *more)
 
 
-@replaces(steps, "write_and_remember", "laggard")
-def invocations_are_not_kept(honest, *arguments):
-    writes, answer = honest(*arguments)
-    return [each for each in writes if not each[1].startswith(MEMO)], answer
+@replaces(invocations, "earlier_outcome", "laggard")
+def invocations_are_not_kept(_honest, *_arguments):
+    return None
 
 
 @replaces(AttemptRun, "_decide", "laggard", "out of its item's order")

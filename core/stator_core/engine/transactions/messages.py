@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.model.formats.transaction_format import Attempt
 from stator_core.requests.transactions.action_parsing import Write, parse_action
 from stator_core.requests.transactions.actions import Action, Reason
@@ -56,6 +57,7 @@ class Votes(NamedTuple):
     stamp: int = 0
     all_agree: bool = True
     since: int = 0
+    invocation: Invocation | None = None
 
 
 NO_VOTES: Final = Votes()
@@ -81,6 +83,9 @@ def step_body(
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
     members = {"attempt": named, "sent": sent, "votes": told, "sizes": sizes, "alone": is_alone}
+    if votes.invocation is not None:
+        name, arrived_at, is_resent = votes.invocation
+        members["invocation"] = name.hex(), arrived_at, is_resent
     return orjson.dumps(members | {"since": votes.since})
 
 
@@ -89,6 +94,9 @@ def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
     votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree, members["since"])
+    if "invocation" in members:
+        name, arrived_at, is_resent = members["invocation"]
+        votes = votes._replace(invocation=Invocation(bytes.fromhex(name), arrived_at, is_resent))
     writes = [*map(parse_action, members["sent"], members["sizes"])]
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 

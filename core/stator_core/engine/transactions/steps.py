@@ -19,11 +19,14 @@ import orjson
 
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.partition import Evaluation, View, WriteRequest, evaluate_write
-from stator_core.engine.transactions.evaluation import WriteView, try_actions
+from stator_core.engine.transactions import invocations
+from stator_core.engine.transactions.evaluation import ONGOING, WriteView, try_actions
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Outcome, Verdict, Votes
 from stator_core.errors import (
     DynamoDBError,
     IdempotentParameterMismatchException,
+    TransactionConflictException,
     TransactionInProgressException,
 )
 from stator_core.limits import CLIENT_REQUEST_TOKEN_SECONDS
@@ -45,7 +48,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.put_item import PutItem
-from stator_core.requests.transactions.actions import Action
+from stator_core.requests.transactions.actions import Action, cancelled, reason_of
 
 TOKEN_SPAN: Final = stamp_at(CLIENT_REQUEST_TOKEN_SECONDS * 1000)
 # An older attempt is refused, so its abort can be forgotten.
@@ -65,11 +68,13 @@ def attempt_id(stamp: int, chance: int, lock_seconds: int = 0) -> bytes:
     return stamp.to_bytes(8, "big") + bytes((lock_seconds,)) + chance.to_bytes(7, "big")
 
 
-def records_of(attempt: Attempt) -> list[bytes]:
+def records_of(attempt: Attempt, invocation: Invocation | None = None) -> list[bytes]:
     """Return the keys of the records that the primary's steps may read."""
     of_token = [MEMO + attempt.primary + attempt.token] if attempt.token != NO_DIGEST else []
     if of_token and attempt.id != NO_DIGEST:
         of_token.append(_cancellation_key(attempt))
+    if invocation is not None:
+        of_token.append(invocations.memo_key(attempt.primary, invocation))
     kinds = (MEMO, DECISION) if attempt.id != NO_DIGEST else ()
     return of_token + [kind + attempt.primary + attempt.id for kind in kinds]
 
@@ -106,6 +111,8 @@ def decide(
         if memo.fingerprint != attempt.fingerprint:
             raise IdempotentParameterMismatchException(MISMATCH)
         return [], Verdict(Outcome.REPLAYED, stamp, orjson.loads(memo.answer))
+    if votes.invocation is not None:
+        invocations.check_in_time(votes.invocation, write_view.now)
     # An aborted attempt may have lost its locks. A late one may be aborted, with the memo gone.
     if votes.anchors and (is_late(attempt, stamp) or is_aborted(attempt, write_view.record)):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
@@ -125,7 +132,14 @@ def decide(
         raise _token_in_use(attempt, trial.twins[0])
     if any(trial.reasons) or not votes.all_agree:
         noted = [_cancellation(attempt, stamp)] if may_be_overtaken else []
+        if votes.invocation is not None and votes.invocation.is_resent:
+            call_key = invocations.memo_key(attempt.primary, votes.invocation)
+            noted.append(invocations.remembering(call_key, b"", write_view.now))
         return noted, Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
+    if _is_call_cancelled(attempt, votes.invocation, write_view):
+        # The first reasons are not kept, because they may hold other tables' items.
+        conflict = reason_of(TransactionConflictException(ONGOING))
+        raise cancelled([conflict] * (len(votes.answers) or len(actions)))
     writes = [write for each in trial.evaluations for write in writes_of(each)]
     answers = trial.answers()
     if votes.anchors:
@@ -200,17 +214,13 @@ def remembered(key: bytes, write_view: WriteView) -> Memo | None:
     return memo if memo is not None and write_view.now <= memo.until else None
 
 
-def write_and_remember(
-    table: Table, request: WriteRequest, key: bytes, write_view: WriteView
-) -> tuple[list[StoredWrite], bytes]:
-    """Evaluate one write, and store its answer under `key` with it. Raises DynamoDBError."""
-    evaluate = (
-        evaluate_write if write_view.meter_of is None else write_view.meter_of(table).evaluate
-    )
-    evaluation = evaluate(table, request, write_view.view, write_view.stamp())
-    answer = evaluation.answer
-    memo = records.memo_write(key, Memo(write_view.now + TOKEN_SPAN, answer=answer))
-    return [*writes_of(evaluation), memo], answer
+def _is_call_cancelled(
+    attempt: Attempt, invocation: Invocation | None, write_view: WriteView
+) -> bool:
+    """Return whether a resent attempt of the call was cancelled, which its client may rely on."""
+    if invocation is None:
+        return False
+    return remembered(invocations.memo_key(attempt.primary, invocation), write_view) is not None
 
 
 def _cancellation_key(attempt: Attempt) -> bytes:

@@ -137,9 +137,11 @@ class Transaction:
         self.actions.append(Action(table, keys.item_key(table, request.key_item()), request, sent))
         return None
 
-    def token(self, account: str) -> Token | None:
+    def token(self, account: str, call: bytes = b"") -> Token | None:
         asked = [(each.text, each.parameters, each.on_failure) for each in self._asked]
-        return token_of(account, "ExecuteTransaction", self._client_token, (asked, self._mode))
+        return token_of(
+            account, "ExecuteTransaction", self._client_token, (asked, self._mode), call
+        )
 
     def written(self, written: Written) -> bytes:
         """Return the answer of a committed transaction."""

@@ -16,13 +16,18 @@ from stator_core.requests.transactions.actions import Token
 _DIGEST_BYTES: Final = 16
 
 
-def token_of(account: str, operation: str, client_token: str | None, asked: Any) -> Token | None:
+def token_of(
+    account: str, operation: str, client_token: str | None, asked: Any, call: bytes = b""
+) -> Token | None:
     """Return the digests of a client token, or None without one.
 
     `asked` is checked JSON of all that a repeat must have alike, with members in any order.
+    A `call` with an invocation id needs no token of its own.
     """
-    if client_token is None:
+    if client_token is None and not call:
         return None
+    if client_token is None:
+        return Token(_digest((account, operation, call.decode(), asked)), _digest(asked))
     return Token(_digest((account, operation, client_token)), _digest(asked))
 
 

@@ -46,9 +46,9 @@ class TransactWriteItems:
         tables = [serving(write.table_name) for write in writes]
         return list(map(Action, tables, checked_keys(writes, tables), writes, self.sent))
 
-    def token(self, account: str) -> Token | None:
+    def token(self, account: str, call: bytes = b"") -> Token | None:
         asked = self.sent, self.return_consumed_capacity
-        return token_of(account, "TransactWriteItems", self.client_token, asked)
+        return token_of(account, "TransactWriteItems", self.client_token, asked, call)
 
     def answer(self, written: Written) -> bytes:
         answer: dict[str, Any] = {}

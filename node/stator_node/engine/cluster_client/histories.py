@@ -25,12 +25,11 @@ from stator_core.raft.messages import (
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.transport.frame_format import COUNTERS, NO_HISTORY
 
-# WRITE_ONCE is left out, because it names its caller's access key.
 _ITEM_OPERATIONS: Final[frozenset[int]] = frozenset(NAMES) | {
     *(OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET, OperationCode.SEARCH_VECTORS),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
     *(OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES, OperationCode.REPLICATE),
-    *(OperationCode.LOAD, OperationCode.BULK_PUT),
+    *(OperationCode.LOAD, OperationCode.BULK_PUT, OperationCode.WRITE_ONCE),
 }
 _ITEM_ENTRIES: Final = frozenset(map(int, (EntryKind.WRITES, EntryKind.TRIM, EntryKind.FOLLOW)))
 _COUNTER_MESSAGES: Final = frozenset((AppendEntriesResponse, Heartbeat, HeartbeatResponse, Quiesce))

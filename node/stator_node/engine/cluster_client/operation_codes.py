@@ -17,14 +17,14 @@ class OperationCode(IntEnum):
     SCAN = 6
     BATCH_GET_ITEM = 7
     BATCH_WRITE_ITEM = 8
-    PREPARE = 9  # from here to 16: `transactions/participant.py`
+    PREPARE = 9  # from here to 15: `transactions/participant.py`
     DECIDE = 10
     FINISH = 11
     ABORT = 12
     FATE = 13
     READ_TOGETHER = 14
     IS_SETTLED = 15
-    WRITE_ONCE = 16
+    WRITE_ONCE = 16  # its body: `transactions/remembered_writes.py`
     IS_INDEXED = 21  # these three: `jobs/item_sinks.py`
     LOAD = 22
     BULK_PUT = 23

@@ -129,8 +129,8 @@ class ItemExecutor:
         self.commit = commit
         self.store = commit.store
         self.loop = loop
-        self._clock = clock
-        self._stamps = stamps
+        self.clock = clock
+        self.stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
         # Called with the key and units of a read that may cost more than one, for the partition's
         # heat.
@@ -161,7 +161,7 @@ class ItemExecutor:
             check_writes(commit.space, ((table, request),))
         if table.strong is not None:
             return self.strong_items.write(table, request)
-        timestamp = self._stamps.next(int(self._clock.now() * 1000))
+        timestamp = self.stamps.next(int(self.clock.now() * 1000))
         meter, view = self.meters.of(table), self.view
         try:
             if by_service or is_free:
@@ -278,8 +278,8 @@ class ItemExecutor:
         commit = self.commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
-        now = int(self._clock.now() * 1000)
-        stamp = partial(self._stamps.next, now)
+        now = int(self.clock.now() * 1000)
+        stamp = partial(self.stamps.next, now)
         locks, meter_of = commit.open.locks, self.meters.of
         view = WriteView(self.view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
         read_bytes_max = commit.large_bytes_read + STEP_BYTES_MAX

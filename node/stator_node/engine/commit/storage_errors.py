@@ -48,7 +48,11 @@ class StorageError(InternalServerError):
 
 
 class OutcomeUnknown(InternalServerError):
-    """A proposed write whose outcome this replica cannot tell."""
+    """A proposed write whose outcome this replica cannot tell. A client may resend it."""
+
+    @classmethod
+    def name(cls) -> str:
+        return "InternalServerError"
 
 
 def for_client(error: Exception, tables: Iterable[Table]) -> Exception:

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, Final, cast
 
 from stator_core.errors import UnknownOperationException
+from stator_core.model.keys import keys
 from stator_core.requests.references.members import STATEMENTS
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -23,10 +24,11 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
+from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Deduplication, NamedWrite
 from stator_node.engine.transactions.one_process import OneProcess
+from stator_node.engine.transactions.remembered_writes import RememberedWrites
 from stator_node.interfaces import ApiOperation, Caller
-from stator_node.pending import after
+from stator_node.pending import Pending, after
 
 # The other PartiQL operations wait as the single writes that they become, so a SELECT never waits.
 WRITES: Final = frozenset(
@@ -59,21 +61,23 @@ class Router:
             **TransactionOperations(catalog.serving, engine).operations(),
             **{name: partial(self._first_statement, name) for name in STATEMENTS},
         }
+        self._remembered = RememberedWrites(executor)
+        now = executor.clock.now
+        self._invoked = Deduplication(catalog.serving, self._write_once, now).operations()
         self.operations = frozenset(self._items) | frozenset(self._others)
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller, is_watched: bool = False
     ) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
+        if caller.invocation and operation in self._invoked:
+            return self._invoked[operation](body, caller)
         if self._commit.room_bytes < 0 and operation in WRITES:
             return after(self._commit.room(), partial(self.execute, operation, body, caller))
         if self._executor.disk_reads.is_watching and not is_watched:
             return self._execute_watched(operation, body, caller)
         handler = self._items.get(operation)
         if handler is not None:
-            if caller.invocation and operation in SINGLE_WRITES:
-                write = Repeatable(operation, body, call_of(caller), self._serving)
-                return write.write(self._executor)
             return handler(body)
         other = self._others.get(operation)
         if other is None:
@@ -82,6 +86,24 @@ class Router:
             return other(body, caller)
         except STORAGE_ERRORS as error:
             raise for_client(error, ()) from None
+
+    def _write_once(self, write: NamedWrite, is_watched: bool = False) -> Pending[bytes]:
+        """Carry out a write once it has room, and its data is in memory."""
+        if self._commit.room_bytes < 0:
+            return after(self._commit.room(), partial(self._write_once, write, is_watched))
+        table, request, key = self._serving(write.table.name), write.request, write.key
+        if table is not write.table:  # It has changed while the write waited.
+            request.check(table)
+            key = keys.item_key(table, request.key_item())
+        disk = self._executor.disk_reads
+        if disk.is_watching and not is_watched:
+            disk.begin()
+        try:
+            return self._remembered.write(table, request, key, write.invocation)
+        except NotInMemory as missing:
+            return after(disk.load(missing), partial(self._write_once, write, is_watched=True))
+        finally:
+            disk.is_checking = False
 
     def _first_statement(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
         """Loads PartiQL, which would take a fortieth of every start."""

@@ -313,7 +313,7 @@ class ItemOperations:
             written = as_pending(in_steps(write_in_portions(self._executor, self._serving, writes)))
         else:
             written = self._executor.write_all(writes)
-        return then(written, partial(_batch_write_answer, request, tables))
+        return then(written, partial(batch_write_answer, request, tables))
 
 
 def _take_part(guard: KeyGuard, read: RangeRead, body: dict[str, Any]) -> None:
@@ -332,9 +332,7 @@ def _walks(read: RangeRead) -> list[Walk]:
     return [Walk(read.family, start, end, read.reverse, size) for start, end in read.ranges[:1]]
 
 
-def _batch_write_answer(
-    request: BatchWriteItem, tables: list[Table], answers: list[bytes]
-) -> bytes:
+def batch_write_answer(request: BatchWriteItem, tables: list[Table], answers: list[bytes]) -> bytes:
     """Merge the answers of the single writes, which come in the order of the request.
 
     An empty answer means that the write was throttled.

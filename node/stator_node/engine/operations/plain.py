@@ -10,14 +10,13 @@ answered is byte for byte what the usual path would store and answer.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from struct import Struct
 from typing import Final
 
 import orjson
 
 from stator_core.capacity import read_units, write_units
-from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import FULL
 from stator_core.engine.partitions.partition import (
     NOTHING,
@@ -28,6 +27,7 @@ from stator_core.engine.partitions.partition import (
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.limits import READ_UNIT_BYTES
 from stator_core.model.formats import item_format
+from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem
@@ -37,7 +37,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard
-from stator_node.interfaces import Clock
+from stator_node.pending import Pending
 
 # The key's length, and the item's size as DynamoDB counts it. The key and the item's JSON follow.
 PUT_HEADER: Final = Struct(">HI")
@@ -64,6 +64,60 @@ def put_body(key: bytes, request: PutItem) -> bytes:
     return PUT_HEADER.pack(len(key), request.item_size) + key + orjson.dumps(request.item)
 
 
+def read_put(body: bytes, start: int) -> tuple[bytes, bytes, int]:
+    """Return the key, the item's JSON and its size. Raises struct.error for a short body."""
+    key_bytes, size = PUT_HEADER.unpack_from(body, start)
+    key_start = start + PUT_HEADER.size
+    key_end = key_start + key_bytes
+    return body[key_start:key_end], body[key_end:], size
+
+
+def check_table(table: Table, key: bytes) -> None:
+    """Raise ResourceNotFoundException if the gateway made the key for a table that is gone."""
+    if identifier_of(key) != table.identifier:
+        raise ResourceNotFoundException("Requested resource not found")
+
+
+def parsed_put(table: Table, payload: bytes, size: int) -> PutItem:
+    """Return the request for a table that needs the item's attributes."""
+    put = PutItem(table.name, {}, size)
+    put.item = orjson.loads(payload) if table.strong else parse_item(table, put, payload)
+    return put
+
+
+def store_put(
+    executor: ItemExecutor,
+    table: Table,
+    key: bytes,
+    payload: bytes,
+    size: int,
+    beside: Sequence[StoredWrite],
+) -> Pending[bytes]:
+    """Store an item in a table that is plain or `has_only_feed`. Raises DynamoDBError."""
+    commit = executor.commit
+    if commit.failed is not None:
+        raise InternalServerError(STORAGE_FAILED)
+    if commit.space:
+        raise ServiceUnavailable(FULL)
+    meter = executor.meters.of(table)
+    timestamp = executor.stamps.next(int(executor.clock.now() * 1000))
+    try:
+        if table.is_plain:
+            meter.write(key, size, commit.item)
+            group = commit.stage(key, item_format.encode(key, payload, size, timestamp), beside)
+        else:
+            stored = commit.item(key)
+            done = evaluate_plain_put(table, key, stored, payload, size, executor.view, timestamp)
+            meter.take(meter.writes, key, write_units(0, done.size))
+            done.beside.extend(beside)
+            group = commit.stage(key, done.value, done.beside)
+    except STORAGE_ERRORS as error:
+        raise for_client(error, (table,)) from None
+    identifier = table.identifier
+    executor.writes[identifier] = executor.writes.get(identifier, 0) + 1
+    return commit.answer_after(group, NOTHING)
+
+
 class PlainOperations:
     """Answers PLAIN_PUT and PLAIN_GET for one replica."""
 
@@ -72,8 +126,6 @@ class PlainOperations:
         table: Callable[[], Table],
         guard: KeyGuard,
         executor: ItemExecutor,
-        stamps: HybridClock,
-        clock: Clock,
         usual_put: Callable[[PutItem], Answer],
     ) -> None:
         """`table` raises ResourceNotFoundException while the table is not served.
@@ -83,10 +135,7 @@ class PlainOperations:
         self._table = table
         self._guard = guard
         self._commit = executor.commit
-        self._view = executor.view
-        self._stamps = stamps
-        self._clock = clock
-        self._writes = executor.writes
+        self._executor = executor
         self._usual_put = usual_put
         self._meter_of = executor.meters.of
         self._on_large_read = executor.on_large_read
@@ -94,38 +143,15 @@ class PlainOperations:
 
     def put(self, body: bytes) -> Answer:
         """Store the item. Raises DynamoDBError, OutsideRange, or struct.error for a short body."""
-        key_bytes, size = PUT_HEADER.unpack_from(body)
-        key_end = PUT_HEADER.size + key_bytes
-        key, payload = body[PUT_HEADER.size : key_end], body[key_end:]
+        key, payload, size = read_put(body, 0)
         table = self._table_of(key)
         if not (table.is_plain or table.has_only_feed):
-            put = PutItem(table.name, {}, size)
-            put.item = orjson.loads(payload) if table.strong else parse_item(table, put, payload)
-            return self._usual_put(put)
+            return self._usual_put(parsed_put(table, payload, size))
         if self._disk.is_checking:
             enforces = self._meter_of(table).enforces
             self._disk.need(point_reads(table, None, key, needs_item=enforces))
         self._guard.check(key)
-        commit = self._commit
-        if commit.failed is not None:
-            raise InternalServerError(STORAGE_FAILED)
-        if commit.space:
-            raise ServiceUnavailable(FULL)
-        meter, timestamp = self._meter_of(table), self._stamps.next(int(self._clock.now() * 1000))
-        try:
-            if table.is_plain:
-                meter.write(key, size, commit.item)
-                group = commit.stage(key, item_format.encode(key, payload, size, timestamp), ())
-            else:
-                stored = commit.item(key)
-                done = evaluate_plain_put(table, key, stored, payload, size, self._view, timestamp)
-                meter.take(meter.writes, key, write_units(0, done.size))
-                group = commit.stage(key, done.value, done.beside)
-        except STORAGE_ERRORS as error:
-            raise for_client(error, (table,)) from None
-        identifier = table.identifier
-        self._writes[identifier] = self._writes.get(identifier, 0) + 1
-        return commit.answer_after(group, NOTHING)
+        return store_put(self._executor, table, key, payload, size, ())
 
     def get(self, key: bytes) -> Answer:
         """Return the item under a stored key. Raises DynamoDBError, OutsideRange."""
@@ -150,7 +176,5 @@ class PlainOperations:
 
     def _table_of(self, key: bytes) -> Table:
         table = self._table()
-        # The table may have been deleted since the gateway made the key.
-        if identifier_of(key) != table.identifier:
-            raise ResourceNotFoundException("Requested resource not found")
+        check_table(table, key)
         return table

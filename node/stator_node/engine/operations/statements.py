@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from stator_core.errors import DynamoDBError
+from stator_core.engine.transactions.invocations import REFUSALS
+from stator_core.errors import DynamoDBError, InternalServerError, OutcomeUnknown
 from stator_core.json_types import Body
 from stator_core.model.tables.table import Table
 from stator_core.requests.partiql import single
@@ -19,7 +20,9 @@ from stator_core.requests.partiql.pages import PAUSE
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.transaction import Transaction
 from stator_core.requests.partiql.writes import as_reported
+from stator_node.engine.commit.item_executor import WRITTEN_IN_PART
 from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps
+from stator_node.engine.operations.invoked import run_transaction, token_and_invocation
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.transactions import TransactionEngine
 from stator_node.engine.operations.write_portions import INDEX_BYTES, UNDIVIDED_BYTES
@@ -35,6 +38,24 @@ def _pause() -> Answer:
         return b""
 
     return in_steps(steps())
+
+
+def _check_settled(batch: Batch, errors: list[DynamoDBError], is_resent: bool) -> None:
+    """Fail a batch with an invocation id if another attempt can settle one of its statements.
+
+    That attempt repeats no write, unless it is a strong table's. So such a batch is not failed.
+    """
+    if not is_resent and any(request.plan.table.strong for request in batch.requests):
+        return
+    for error in errors:
+        if isinstance(error, OutcomeUnknown):
+            raise error
+    for error in errors:
+        if batch.requests[0].operation == "GetItem":
+            if error.http_status >= 500:
+                raise error
+        elif error.http_status >= 500 or (is_resent and not isinstance(error, REFUSALS)):
+            raise InternalServerError(f"{WRITTEN_IN_PART} {error}")
 
 
 class StatementOperations:
@@ -58,7 +79,8 @@ class StatementOperations:
             "BatchExecuteStatement": self._batch,
         }
         if self._engine is not None:
-            operations["ExecuteTransaction"] = partial(self._transaction, self._engine)
+            transaction = partial(self._transaction, self._engine)
+            operations["ExecuteTransaction"] = partial(run_transaction, transaction)
         return operations
 
     def _statement(self, body: Body, caller: Caller) -> Answer:
@@ -99,6 +121,7 @@ class StatementOperations:
     def _batch_steps(self, batch: Batch, caller: Caller) -> RequestSteps[bytes]:
         """Begin a batch's requests without waiting for any, so that its writes share a sync."""
         waiting: list[tuple[Request, Pending[bytes]]] = []
+        errors: list[DynamoDBError] = []
         read = written = 0  # bytes in this step
         for request in batch.requests:
             if read >= STEP_BYTES or written >= UNDIVIDED_BYTES:
@@ -109,6 +132,7 @@ class StatementOperations:
             try:
                 found = self._execute(request.operation, request.body, caller)
             except DynamoDBError as error:
+                errors.append(error)
                 batch.fail(request, error)
                 continue
             if isinstance(found, Pending):
@@ -123,18 +147,22 @@ class StatementOperations:
                 yield None
                 read = 0
             if isinstance(ended.error, DynamoDBError):
+                errors.append(ended.error)
                 batch.fail(request, ended.error)
             else:
                 batch.take(request, ended.result())
                 read += len(ended.result())
+        if caller.invocation:
+            _check_settled(batch, errors, caller.is_resent)
         return batch.answer()
 
     def _transaction(self, engine: TransactionEngine, body: Body, caller: Caller) -> Answer:
         transaction = Transaction(body, self._plans)
         if transaction.items:
             return then(engine.read(transaction.items), transaction.read)
+        token, invocation = token_and_invocation(transaction.token, caller)
         try:
-            written = engine.write(transaction.actions, transaction.token(caller.account))
+            written = engine.write(transaction.actions, token, invocation)
         except DynamoDBError as error:
             raise transaction.as_told(error) from None
 

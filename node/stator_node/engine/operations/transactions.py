@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Protocol
 
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.model.tables.table import Table
@@ -17,6 +18,7 @@ from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.requests.transactions.actions import Action, Token, Written
 from stator_node.engine.commit.request_steps import STEP_BYTES, RequestSteps, in_steps, portions
+from stator_node.engine.operations.invoked import run_transaction, token_and_invocation
 from stator_node.engine.operations.items import Answer
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
@@ -30,7 +32,9 @@ class TransactionEngine(Protocol):
     Each method raises, or fails with, DynamoDBError.
     """
 
-    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+    def write(
+        self, actions: Sequence[Action], token: Token | None, invocation: Invocation | None = None
+    ) -> Pending[Written]:
         """Apply all of these actions or none. No two may be for the same item."""
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
@@ -47,12 +51,14 @@ class TransactionOperations:
 
     def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Answer]]:
         """Return the operations by DynamoDB's names."""
-        return {"TransactWriteItems": self._write, "TransactGetItems": self._get}
+        write = partial(run_transaction, self._write)
+        return {"TransactWriteItems": write, "TransactGetItems": self._get}
 
     def _write(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
         request = transact_write_items.parse(body, partial(self._is_foreign, caller))
         actions = request.actions(self._serving)
-        return then(self._engine.write(actions, request.token(caller.account)), request.answer)
+        token, invocation = token_and_invocation(request.token, caller)
+        return then(self._engine.write(actions, token, invocation), request.answer)
 
     def _get(self, body: dict[str, Any], caller: Caller) -> Answer:
         request = transact_get_items.parse(body, partial(self._is_foreign, caller))

@@ -46,7 +46,10 @@ def _put_weight(table: Table, put: PutItem) -> int:
 
 def write_portions(writes: Writes) -> list[slice]:
     """Return a batch's portions. 25 items of 5 KB with five indexes are still one."""
-    weights = write_weights(writes)
+    return portions_by_weight(write_weights(writes))
+
+
+def portions_by_weight(weights: list[int]) -> list[slice]:
     return [slice(0, None)] if sum(weights) <= UNDIVIDED_BYTES else portions(weights, PORTION_BYTES)
 
 

@@ -45,13 +45,15 @@ from stator_node.engine.routing.page_calls import (
     read_page,
 )
 from stator_node.engine.transactions.coordinator import Coordinator
-from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
+from stator_node.engine.transactions.deduplication import Deduplication, NamedWrite
+from stator_node.engine.transactions.remembered_writes import message_of
 from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending
 
 # Bound once, because an enumeration's members cost a lookup by name each time.
 _PLAIN_GET: Final = OperationCode.PLAIN_GET
 _PLAIN_PUT: Final = OperationCode.PLAIN_PUT
+_WRITE_ONCE: Final = OperationCode.WRITE_ONCE
 
 
 class ClusterRouter:
@@ -83,16 +85,16 @@ class ClusterRouter:
             "BatchGetItem": batches.get,
             "BatchWriteItem": batches.write,
         }
+        now = partition_calls.clock.now
+        self._invoked = Deduplication(view.serving, self._write_once, now).operations()
         self.operations = frozenset(self._items) | frozenset(self._others)
 
     def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
         handler = self._items.get(operation)
         if handler is not None:
-            # With the SDK's id of the call, the partition remembers the answer for retries.
-            if caller.invocation and operation in SINGLE_WRITES:
-                write = Repeatable(operation, body, call_of(caller), self._view.serving)
-                return self._engine.write_once(write)
+            if caller.invocation and operation in self._invoked:
+                return self._invoked[operation](body, caller)
             return handler(body)
         other = self._others.get(operation)
         if other is None:
@@ -118,6 +120,11 @@ class ClusterRouter:
         request.check(table)
         place = keys.hash_place(table, request.key_item())
         return self._calls.send(table.identifier, (place,), code, orjson.dumps(body), is_write=True)
+
+    def _write_once(self, write: NamedWrite) -> Pending[bytes]:
+        """The client resends after an unknown outcome, because only it can say that it did."""
+        identifier, places = write.table.identifier, (hash_of(write.key),)
+        return self._calls.send(identifier, places, _WRITE_ONCE, message_of(write), is_write=True)
 
     def _get_item(self, body: Body) -> Pending[bytes]:
         request = get_item.parse(body)

@@ -13,7 +13,8 @@ small requests. If its locks expire before it has decided, the next attempt is n
 A call must not commit after a retry with its token was cancelled. An attempt with locks stops such
 a retry. One without locks is only a message under way, so it may commit only if it names its
 token's last cancellation, which the primary tells a first attempt. A call goes on from there only
-if it began later, because otherwise its client has stopped waiting for it.
+if it began later, because otherwise its client has stopped waiting for it. A request that a frozen
+gateway has not even read would seem to begin later. Its invocation id stops it (`steps.decide`).
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ import orjson
 
 from stator_core.clock import HybridClock
 from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.engine.transactions.messages import (
     ABORTED,
     Finish,
@@ -61,7 +63,6 @@ from stator_node.engine.commit.request_steps import portions
 from stator_node.engine.operations.transactions import Found
 from stator_node.engine.operations.write_portions import UNDIVIDED_BYTES, write_weights
 from stator_node.engine.transactions import fan_out
-from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_free_reads import read_together
 from stator_node.pending import Pending, Tasks
 
@@ -93,21 +94,21 @@ class Coordinator:
         self._committed: dict[bytes, list[Finish]] = {}  # by anchor
         self._finishing: asyncio.TimerHandle | None = None
 
-    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+    def write(
+        self, actions: Sequence[Action], token: Token | None, invocation: Invocation | None = None
+    ) -> Pending[Written]:
         anchors = (each.key[:ANCHOR_BYTES] for each in actions)
         # Finish earlier commits now if the gateway is idle, or this one might meet their locks.
         if not (self._under_way and self._committed.keys().isdisjoint(anchors)):
             self._finish()
-        return self._tasks.start(self._write(actions, token))
+        return self._tasks.start(self._write(actions, token, invocation))
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
         return self._tasks.start(read_together(self._calls, [key for _, key in items]))
 
-    def write_once(self, write: Repeatable) -> Pending[bytes]:
-        code = OperationCode.WRITE_ONCE
-        return fan_out.send(self._calls, code, (write.key,), write.sent, TOTAL_SECONDS_MAX)
-
-    async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
+    async def _write(
+        self, actions: Sequence[Action], token: Token | None, invocation: Invocation | None
+    ) -> Written:
         partition_calls, clock = self._calls, self._calls.clock
         started = clock.monotonic()
         deadline = started + TOTAL_SECONDS_MAX
@@ -124,7 +125,9 @@ class Coordinator:
             called_at = called_at or began
             own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
             attempt = Attempt(own_id, primary, *(token or ()))
-            run = AttemptRun(partition_calls, attempt, actions, deadline, called_at, cancelled_at)
+            run = AttemptRun(
+                partition_calls, attempt, actions, deadline, called_at, cancelled_at, invocation
+            )
             self._under_way += 1
             try:
                 verdict = await run.to_verdict()
@@ -192,11 +195,13 @@ class AttemptRun:
         deadline: float,
         called_at: int = 0,
         cancelled_at: int = 0,
+        invocation: Invocation | None = None,
     ) -> None:
         """The timestamps are those of the call's start, and of a cancellation before it."""
         self._called_at, self._cancelled_at = called_at, cancelled_at
         self._calls = partition_calls
         self._attempt = attempt
+        self._invocation = invocation
         self._actions = actions
         self._deadline = deadline
         self._answers: list[dict[str, Any] | None] = [None] * len(actions)
@@ -312,7 +317,8 @@ class AttemptRun:
         and may have cancellation reasons of its own.
         """
         since = self._called_at if self.anchors else self._cancelled_at
-        votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons), since)
+        anchors, all_agree = list(self.anchors), not any(self.reasons)
+        votes = Votes(self._answers, anchors, self._stamp, all_agree, since, self._invocation)
         body = step_body(self._attempt, self._some(numbers), votes, is_alone=not self.anchors)
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())

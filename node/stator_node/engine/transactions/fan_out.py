@@ -18,7 +18,7 @@ from stator_node.pending import Pending
 
 T = TypeVar("T")
 # A late copy of one of these would lock, or commit, a second time.
-NEVER_TWICE = frozenset((OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.WRITE_ONCE))
+NEVER_TWICE = frozenset((OperationCode.PREPARE, OperationCode.DECIDE))
 
 
 def divide(view: ClusterView, things: Sequence[T], key_of: Callable[[T], bytes]) -> list[list[T]]:

@@ -14,7 +14,8 @@ from typing import cast
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.engine.transactions.messages import NO_VOTES, Outcome
+from stator_core.engine.transactions.invocations import Invocation
+from stator_core.engine.transactions.messages import Outcome, Votes
 from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
 from stator_core.model.tables.table import Table
@@ -39,13 +40,17 @@ class OneProcess:
         self._serving = serving
         self._last_prepared: Pending[None] = as_pending(None)
 
-    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+    def write(
+        self, actions: Sequence[Action], token: Token | None, invocation: Invocation | None = None
+    ) -> Pending[Written]:
         self._check_space(actions)
         attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
-        need_reads(self._executor, actions, attempt)
+        votes = Votes(invocation=invocation)
+        need_reads(self._executor, actions, steps.records_of(attempt, invocation))
         if not needs_preparation(actions):
-            return self._decide(attempt, actions)
-        written: Pending[Written] = as_pending(in_steps(self._prepare_and_decide(attempt, actions)))
+            return self._decide(attempt, actions, votes)
+        work = self._prepare_and_decide(attempt, actions, votes)
+        written: Pending[Written] = as_pending(in_steps(work))
         self._last_prepared = all_ended([written])
         return written
 
@@ -54,7 +59,7 @@ class OneProcess:
             check_writes(space, ((each.table, each.request) for each in actions))
 
     def _prepare_and_decide(
-        self, attempt: Attempt, actions: Sequence[Action]
+        self, attempt: Attempt, actions: Sequence[Action], votes: Votes
     ) -> RequestSteps[Written]:
         yield self._last_prepared
         commit = cast(GroupCommit, self._executor.commit)
@@ -64,7 +69,7 @@ class OneProcess:
             if commit.room_bytes < 0:
                 yield commit.room()
             self._check_space(actions)
-            written = self._decide(attempt, self._on_current_tables(actions), preparation)
+            written = self._decide(attempt, self._on_current_tables(actions), votes, preparation)
             yield written
             if (
                 isinstance(written.error, TransactionCanceledException)
@@ -82,7 +87,11 @@ class OneProcess:
         return list(map(Action, tables, checked_keys(requests, tables), requests, sent))
 
     def _decide(
-        self, attempt: Attempt, actions: Sequence[Action], prepared: IndexPreparation | None = None
+        self,
+        attempt: Attempt,
+        actions: Sequence[Action],
+        votes: Votes,
+        prepared: IndexPreparation | None = None,
     ) -> Pending[Written]:
         written: Written
 
@@ -90,10 +99,10 @@ class OneProcess:
             nonlocal written
             if prepared is not None:
                 prepared.reuse(actions, write_view)
-            writes, verdict = steps.decide(attempt, actions, NO_VOTES, write_view)
+            writes, verdict = steps.decide(attempt, actions, votes, write_view)
+            self._executor.stage(writes)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(verdict.reasons)
-            self._executor.stage(writes)
             written = Written(verdict.answers, verdict.outcome is Outcome.REPLAYED)
             return b""
 

@@ -8,7 +8,7 @@ aborts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import orjson
 
@@ -19,8 +19,7 @@ from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, Outcome, Seen, Verdict
 from stator_core.errors import DynamoDBError
-from stator_core.model.expressions.translated import from_gateway
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK
 from stator_core.model.keys import keys
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, OLD_ITEMS_BYTES_MAX
 from stator_core.model.tables.status import DELETED
@@ -34,7 +33,6 @@ from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.operations.write_portions import INDEX_BYTES
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.step_runner import (
     charge_reads,
@@ -92,7 +90,7 @@ class Participant:
     def decide(self, body: bytes) -> Pending[bytes]:
         attempt, requests, votes = messages.read_step(body)
         self._guard.check_held(attempt.primary)
-        actions = self._actions(requests, attempt)
+        actions = self._actions(requests, steps.records_of(attempt, votes.invocation))
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
@@ -168,7 +166,7 @@ class Participant:
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)
         self._guard.check_held(attempt.primary)
-        need_reads(self._executor, (), attempt)
+        need_reads(self._executor, (), steps.records_of(attempt))
 
         def step(write_view: WriteView) -> bytes:
             writes, resolution = steps.abort(attempt, write_view)
@@ -177,18 +175,12 @@ class Participant:
 
         return self._run(step)
 
-    def write_once(self, body: bytes) -> Pending[bytes]:
-        operation, members, call = orjson.loads(body)
-        write = Repeatable(operation, from_gateway(members), call, lambda _: self._serving())
-        self._guard.check_held(write.key)
-        return write.write(self._executor, self._guard)
-
     # Strong reads.
 
     def resolution(self, body: bytes) -> bytes:
         attempt, _, _ = messages.read_step(body)
         self._guard.check_held(attempt.primary)
-        need_reads(self._executor, (), attempt)
+        need_reads(self._executor, (), steps.records_of(attempt))
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
@@ -238,13 +230,13 @@ class Participant:
         epoch = hosted.state.descriptor.range_epoch
         return hosted.partition_id, epoch, hosted.raft.term, self._commit.deletions_near(key)
 
-    def _actions(self, requests: list[Write], decided: Attempt | None = None) -> list[Action]:
+    def _actions(self, requests: list[Write], records: Sequence[bytes] = ()) -> list[Action]:
         table = self._serving()
         actions = [
             Action(table, keys.item_key(table, request.key_item()), request, None)
             for request in requests
         ]
-        need_reads(self._executor, actions, decided)
+        need_reads(self._executor, actions, records)
         self._guard.check_all([each.key for each in actions])
         if self._commit.space:
             check_writes(self._commit.space, ((table, request) for request in requests))

@@ -12,13 +12,12 @@ from stator_core.capacity import read_units
 from stator_core.engine.partitions.partition import point_reads
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.refusals import THROTTLED
-from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import READ_UNIT_BYTES, TRANSACTION_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import StoredItem
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import (
     RESPONSE_TOO_LARGE,
@@ -50,11 +49,10 @@ def run_step(
 
 
 def need_reads(
-    executor: ItemExecutor, actions: Iterable[Action], decided: Attempt | None = None
+    executor: ItemExecutor, actions: Iterable[Action], records: Iterable[bytes] = ()
 ) -> None:
-    """Raise NotInMemory if evaluating the actions, or deciding, would wait for the disk."""
+    """Raise NotInMemory if the actions' items or these records would be read from the disk."""
     if (disk := executor.disk_reads).is_checking:
-        records = () if decided is None else steps.records_of(decided)
         reads: list[PointRead] = [("transactions", key) for key in records]
         for each in actions:
             reads += point_reads(each.table, each.request, each.key, needs_item=True)

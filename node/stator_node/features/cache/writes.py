@@ -80,7 +80,7 @@ class Writes:
         """
         wanted = body.get("ReturnValues") or NONE
         written = _or_none(self._of_update, body)
-        if written and wanted == NONE:
+        if written and wanted == NONE and not caller.invocation:  # See `_begin`.
             body = type(body)(body, ReturnValues=_ALL_NEW)
 
         def results(answer: bytes) -> tuple[bytes, list[bytes | None]]:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import itertools
-from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.partitions.partition import View, evaluate_write
+from stator_core.engine.partitions.partition import View
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
@@ -229,11 +228,3 @@ def test_the_records_that_a_step_may_read_are_those_of_its_token_and_its_attempt
     assert steps.records_of(WITH_TOKEN._replace(id=NO_DIGEST)) == [
         MEMO + FIRST.primary + WITH_TOKEN.token
     ]
-
-
-def test_a_remembered_write_goes_through_the_tables_meter_if_it_has_one():
-    write_view, metered = Partition().write_view, []
-    meter = SimpleNamespace(evaluate=lambda *given: metered.append(given) or evaluate_write(*given))
-    for count, write_view.meter_of in enumerate((None, lambda _: meter)):
-        writes, _ = steps.write_and_remember(TABLE, put().request, MEMO, write_view)
-        assert (writes[0][1], writes[-1][1], len(metered)) == (KEY, MEMO, count)

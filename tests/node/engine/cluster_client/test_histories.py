@@ -55,8 +55,12 @@ def test_one_unlisted_entry_keeps_its_message_out():
         assert raft_history(state(7), message) == NO_HISTORY
 
 
+def test_a_write_with_an_invocation_id_has_its_tables():
+    assert request_history(7, OperationCode.WRITE_ONCE, False) == 7
+
+
 def test_commands_credentials_and_new_operations_have_none():
-    named = "ACCOUNT", "TABLE_OPERATION", "WRITE_ONCE", "REPORT", "RUN_TICKET", "SNAPSHOT_CHUNK"
+    named = "ACCOUNT", "TABLE_OPERATION", "REPORT", "RUN_TICKET", "SNAPSHOT_CHUNK"
     for code in (*COMMANDS, *(OperationCode[name] for name in named), 255):
         assert request_history(7, code, False) == NO_HISTORY
 

@@ -16,7 +16,7 @@ from support.table_bodies import ACCOUNT, REGION
 class WillingEngine:
     """Commits everything, and keeps the last token."""
 
-    def write(self, actions, token):
+    def write(self, actions, token, _invocation):
         self.token = token
         done = Pending()
         done.resolve(Written([{} for _ in actions]))

@@ -1,94 +1,256 @@
-"""A write that an SDK sends again is done once."""
+"""All attempts of a call have one outcome, in one process and in a cluster."""
 
 from __future__ import annotations
 
 import asyncio
-import copy
-from dataclasses import replace
-from types import SimpleNamespace
 
-import orjson
 import pytest
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import (
     ConditionalCheckFailedException,
+    InternalServerError,
+    OutcomeUnknown,
+    ServiceUnavailable,
     TransactionConflictException,
+    ValidationException,
 )
+from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transactions.deduplication import Repeatable
-from stator_node.engine.transport.frame_format import Status
-from support.engine.held_executor import HeldExecutor
-from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
+from support.capacity.metered import (
+    EXCEEDED,
+    TABLE,
+    Cluster,
+    OneProcess,
+    key,
+    on,
+    on_both,
+    sized,
+    with_index,
+)
+from support.engine.attempts import EXISTS, adding, attempt, create, number_of, numbered
 from support.engine.two_tables import AWAY, BOTH, add, on_two_tables
-from support.small_cluster import CALLER
+
+RESENT = {"is_resent": True}
 
 
-async def update(cluster, invocation, access_key="key", **members):
-    caller = replace(CALLER, invocation=invocation, access_key=access_key)
-    body = add(AWAY, ReturnValues="ALL_NEW", **members)["Update"]
-    answer = await cluster.router.execute("UpdateItem", body, caller)
-    return int(orjson.loads(answer)["Attributes"]["n"]["N"])
+def session(user_id):
+    return Principal(PrincipalType.ASSUMED_ROLE, "arn", "1", user_id)
+
+
+def batch(*items, deleted="", **members):
+    puts = [{"PutRequest": {"Item": item}} for item in items]
+    deletes = [{"DeleteRequest": {"Key": key(name)}} for name in deleted]
+    return {"RequestItems": {TABLE: puts + deletes}, **members}
+
+
+def statements(*names):
+    text = f"UPDATE {TABLE} SET n = n + 1 WHERE pk = ?"
+    return {"Statements": [{"Statement": text, "Parameters": [{"S": name}]} for name in names]}
 
 
 @on_two_tables
 async def test_a_repeat_is_answered_as_before_by_the_next_leader_and_under_a_lock(cluster):
-    assert [await update(cluster, each) for each in "xy"] == [1, 2]
+    async def update(call):
+        body = add(AWAY, ReturnValues="ALL_NEW")["Update"]
+        return int((await attempt(cluster, "UpdateItem", body, call))["Attributes"]["n"]["N"])
+
+    assert [await update(call) for call in "xy"] == [1, 2]
     await cluster.leader(2).kill()
     await asyncio.sleep(1)
     await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
 
-    assert await update(cluster, "x") == 1
+    assert await update("x") == 1
     with pytest.raises(TransactionConflictException):
-        await update(cluster, "z")
+        await update("z")
 
 
-@on_two_tables
-async def test_a_refusal_another_body_and_another_key_make_no_repeat(cluster):
-    exists = {"ConditionExpression": "attribute_exists(pk)"}
+@on_both
+async def test_a_repeat_outlasts_its_credentials_and_a_split_but_is_nobody_elses(served):
+    await create(served)
+    await attempt(served, "UpdateItem", adding(), access_key="old", principal=session("R1:old"))
+    await served.split(TABLE)
+
+    await attempt(served, "UpdateItem", adding(), access_key="new", principal=session("R1:new"))
+    assert await number_of(served) == 1
+    await attempt(served, "UpdateItem", adding(), access_key="old", principal=session("R2:old"))
+    await attempt(served, "UpdateItem", adding(**EXISTS), principal=session("R1:old"))
+    assert await number_of(served) == 3
+
+
+@on_both
+async def test_a_first_attempt_that_was_refused_leaves_its_id_free(served):
+    await create(served)
     with pytest.raises(ConditionalCheckFailedException):
-        await update(cluster, "x", **exists)
+        await attempt(served, "UpdateItem", adding(**EXISTS))
+    await served.put(numbered("a", 5))
 
-    assert await update(cluster, "x") == 1
-    assert await update(cluster, "x", **exists) == 2
-    assert await update(cluster, "x", "another key") == 3
+    await attempt(served, "UpdateItem", adding(**EXISTS))
 
-
-@on_lone_pod
-async def test_a_full_disk_refuses_a_write_that_may_be_a_repeat_like_any_other(pod):
-    pod.hosted.commit.space, put = Space.FULL, {"TableName": "Music", "Item": {"pk": {"S": LOW}}}
-
-    answer = pod.ask(OperationCode.WRITE_ONCE, ["PutItem", put, "call"])
-    await settled()
-
-    assert status(answer) is Status.REFUSED and pod.store.get(stored_key(LOW)) is None
+    assert await number_of(served) == 6
 
 
-@on_lone_pod
-async def test_a_repeat_is_answered_only_by_the_partition_that_has_its_item_now(pod):
-    write = ["PutItem", {"TableName": "Music", "Item": {"pk": {"S": HIGH}}}, "call"]
-    pod.ask(OperationCode.WRITE_ONCE, write)
-    await settled()
-    await pod.split()
+@pytest.mark.parametrize(
+    ("members", "error"),
+    [
+        ({"ConditionExpression": "n > :one"}, ConditionalCheckFailedException),
+        ({}, ValidationException),
+    ],
+)
+@on_both
+async def test_a_late_first_attempt_gets_the_refusal_of_the_resent_one(served, members, error):
+    await create(served)
+    await served.put(key() | {"n": {"S": "no number"}})
+    body = adding(ReturnValuesOnConditionCheckFailure="ALL_OLD", **members)
+    with pytest.raises(error) as told:
+        await attempt(served, "UpdateItem", body, **RESENT)
+    await served.put(numbered("a", 5))
 
-    assert status(pod.ask(OperationCode.WRITE_ONCE, write)) is Status.REDIRECT
+    with pytest.raises(error) as late:
+        await attempt(served, "UpdateItem", body)
+
+    assert late.value.body() == told.value.body() and await number_of(served) == 5
 
 
-def test_a_strong_tables_write_goes_to_its_log_of_regions_like_any_other():
-    strong, put = copy.copy(TABLE), {"TableName": "Music", "Item": {"pk": {"S": LOW}}}
-    object.__setattr__(strong, "strong", "a log")
-    write = Repeatable("PutItem", put, "call", lambda _: strong)
+@pytest.mark.parametrize("members", [{}, {"ReturnConsumedCapacity": "TOTAL"}])
+@on_both
+async def test_a_late_put_delete_or_batch_spares_newer_writes(served, members):
+    await create(served)
+    calls = [
+        ("PutItem", {"TableName": TABLE, "Item": numbered("a", 1), **members}),
+        ("DeleteItem", {"TableName": TABLE, "Key": key("b"), **members}),
+        ("BatchWriteItem", batch(numbered("c", 1), deleted="d", **members)),
+    ]
+    answers = [await attempt(served, *call, **RESENT) for call in calls]
+    assert [await number_of(served, name) for name in "abcd"] == [1, None, 1, None]
+    assert answers[2] == await served.call("BatchWriteItem", **calls[2][1])
+    for name in "abcd":
+        await served.put(numbered(name, 2))
 
-    assert write.write(SimpleNamespace(write=lambda *asked: asked)) == (strong, write.request)
+    assert [await attempt(served, *call) for call in calls] == answers
+    assert [await number_of(served, name) for name in "abcd"] == [2] * 4
 
 
-def test_a_write_announces_its_reads_and_that_of_a_strong_table_is_guarded_too():
-    executor, guarded = HeldExecutor(), []
-    executor.reads_of, executor.write = lambda *_: [("items", b"key")], lambda *_: None
-    write = Repeatable(
-        "PutItem", {"TableName": "Music", "Item": {"pk": {"S": LOW}}}, "call", lambda _: TABLE
-    )
-    for write.table in (TABLE, SimpleNamespace(strong=True)):
-        write.write(executor, SimpleNamespace(check=guarded.append))
-    assert [family for family, _ in executor.needed] == ["transactions", "items"]
-    assert guarded == [stored_key(LOW)] * 2
+@on_both
+async def test_an_attempt_that_has_waited_for_minutes_is_not_begun(served):
+    await create(served)
+    with pytest.raises(ServiceUnavailable, match="waited for minutes"):
+        await attempt(served, "UpdateItem", adding(), invoked_at=served.clock.now() - 181)
+
+    assert await number_of(served) is None
+
+
+@on(Cluster)
+async def test_a_write_that_a_gateway_holds_beyond_its_memo_does_not_count_again(served):
+    await create(served)
+    first = asyncio.ensure_future(attempt(served, "UpdateItem", adding()))
+    await served.stop_before(OperationCode.WRITE_ONCE, first)
+    await attempt(served, "UpdateItem", adding(), **RESENT)
+    later = served.clock.now() + 601
+    served.leader().node.host.clock.now = lambda: later
+
+    served.go_on()
+
+    with pytest.raises(ServiceUnavailable):
+        await first
+    assert await number_of(served) == 1
+
+
+@on_both
+async def test_a_repeat_is_answered_while_other_writes_are_throttled(served):
+    await create(served, write_units=1)
+    await attempt(served, "UpdateItem", adding())
+    await served.put(sized("big", 390))
+    await served.pass_()
+
+    with pytest.raises(EXCEEDED):
+        await attempt(served, "UpdateItem", adding(), "other")
+    assert await attempt(served, "UpdateItem", adding(), **RESENT) == {}
+
+
+@on(OneProcess)
+async def test_a_resent_batch_gives_back_nothing_that_a_late_attempt_could_still_write(served):
+    await create(served, write_units=1)
+    body = batch(sized("a", 390), numbered("b", 1))
+    left = (await attempt(served, "BatchWriteItem", body))["UnprocessedItems"]
+    assert left == batch(numbered("b", 1))["RequestItems"]
+
+    with pytest.raises(InternalServerError):
+        await attempt(served, "BatchWriteItem", body, **RESENT)
+    with pytest.raises(EXCEEDED):
+        await attempt(served, "BatchWriteItem", body, "other")
+    await served.pass_(100)
+
+    assert await attempt(served, "BatchWriteItem", body, **RESENT) == {"UnprocessedItems": {}}
+    assert await number_of(served, "b") == 1
+
+
+@on_both
+async def test_a_heavy_batch_is_written_in_portions(served):
+    await create(served, write_units=10_000)
+    body = batch(*(sized(name, 300, n={"N": "1"}) for name in "abcd"))
+
+    assert await attempt(served, "BatchWriteItem", body) == {"UnprocessedItems": {}}
+    assert [await number_of(served, name) for name in "abcd"] == [1] * 4
+
+
+@on_both
+async def test_a_refusal_by_the_tables_indexes_does_not_settle_a_resent_write(served):
+    await served.create(with_index())
+    item = key() | {"a": {"N": "1"}}
+    for call in (("PutItem", {"TableName": TABLE, "Item": item}), ("BatchWriteItem", batch(item))):
+        with pytest.raises(ValidationException):
+            await attempt(served, *call)
+        with pytest.raises(OutcomeUnknown, match="Type mismatch"):
+            await attempt(served, *call, **RESENT)
+
+    await attempt(served, "BatchWriteItem", batch(item, StatorSkipIndexViolations=True))
+    assert (await served.get(ConsistentRead=True))["Item"] == item
+
+
+@on(OneProcess)
+async def test_a_full_disk_repeats_answers_and_takes_only_deletes_that_free_room(served):
+    await create(served)
+    await attempt(served, "UpdateItem", adding())
+    served.commit.space, delete = Space.EXHAUSTED, {"TableName": TABLE, "Key": key()}
+
+    assert await attempt(served, "UpdateItem", adding(), **RESENT) == {}
+    for call in (("UpdateItem", adding()), ("DeleteItem", delete | {"ReturnValues": "ALL_OLD"})):
+        with pytest.raises(ServiceUnavailable):
+            await attempt(served, *call, "other")
+    assert await attempt(served, "DeleteItem", delete) == {}
+
+
+@pytest.mark.parametrize(
+    "call",
+    [("BatchExecuteStatement", statements("a")), ("BatchWriteItem", batch(numbered("a", 2)))],
+)
+@on(Cluster)
+async def test_a_leaders_death_fails_a_whole_batch_and_its_repeat_counts_once(served, call):
+    await create(served)
+    await served.put(numbered("a", 1))
+    leader = served.leader()
+    commit = leader.partitions[1].commit
+    commit.applied = lambda _: asyncio.ensure_future(leader.kill())
+    with pytest.raises(InternalServerError):
+        await attempt(served, *call)
+    await served.until(served.has_leader)
+
+    assert "Error" not in str(await attempt(served, *call, **RESENT))
+    assert await number_of(served) == 2
+
+
+@on(OneProcess)
+async def test_a_resent_batch_of_statements_reports_only_their_outcomes(served):
+    await create(served, write_units=1)
+    await served.put(numbered("a", 1))
+    told = await attempt(served, "BatchExecuteStatement", statements("a", "b"), **RESENT)
+    assert told["Responses"][1]["Error"]["Code"] == "ConditionalCheckFailed"
+    await served.put(sized("b", 390, n={"N": "1"}))
+
+    assert await attempt(served, "BatchExecuteStatement", statements("a", "b")) == told
+    throttled = await attempt(served, "BatchExecuteStatement", statements("a"), "other")
+    assert "Error" in throttled["Responses"][0]
+    with pytest.raises(InternalServerError):
+        await attempt(served, "BatchExecuteStatement", statements("a"), "other", **RESENT)
+    assert [await number_of(served, name) for name in "ab"] == [2, 1]

@@ -15,7 +15,7 @@ from support.virtual_hosts import in_virtual_time
 @in_virtual_time
 async def test_a_step_that_locks_or_commits_is_never_sent_twice():
     calls = ScriptedCalls(lambda *_: b"")
-    once = {OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.WRITE_ONCE}
+    once = {OperationCode.PREPARE, OperationCode.DECIDE}
 
     for code in (*once, OperationCode.FINISH, OperationCode.ABORT):
         fan_out.send(calls, code, [key_in(1)], b"", 1.0)

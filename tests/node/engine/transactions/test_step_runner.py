@@ -32,7 +32,7 @@ def test_a_decision_names_its_records_before_it_reads_them_from_the_disk():
     executor = SimpleNamespace(disk_reads=SimpleNamespace(is_checking=True, need=needed.append))
 
     need_reads(executor, ())
-    need_reads(executor, (), attempt)
+    need_reads(executor, (), records_of(attempt))
 
     assert needed == [[], [("transactions", key) for key in records_of(attempt)]]
 

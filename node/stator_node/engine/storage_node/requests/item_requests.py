@@ -66,7 +66,7 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
             return {**pages, OperationCode.INDEX_WRITE: writes.write}
         operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
         table, put = served_table(hosted), items.put
-        plain = PlainOperations(table, guard, executor, host.stamps, host.clock, put)
+        plain = PlainOperations(table, guard, executor, put)
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get
         operations[OperationCode.READ_CHANGES] = partial(read_feed, hosted, disk)

@@ -274,7 +274,9 @@ class PartitionRequests:
             hosted.commit.hold(len(request.body)).listen(partial(self._described, request, asked))
             return
         late = self.throttled(hosted)
-        if late is not None and request.operation not in self._give_reasons:
+        # A WRITE_ONCE looks for its earlier outcome first, and then throttles itself.
+        code = request.operation
+        if late is not None and code not in self._give_reasons and code != OperationCode.WRITE_ONCE:
             request.answer(Status.REFUSED, refusal(late))
             return
         self._execute(hosted, request, asked)

@@ -26,6 +26,7 @@ from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transactions.participant import Participant
 from stator_node.engine.transactions.recovery import Recovery
+from stator_node.engine.transactions.remembered_writes import RememberedWrites
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 
@@ -44,12 +45,13 @@ def register(
     def of(hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard) -> dict[int, OfBytes]:
         table, throttled = served_table(hosted), partial(items.throttled, hosted)
         it = Participant(hosted, executor, guard, host.stamps, table, throttled, items.lock_queues)
+        remembered = RememberedWrites(executor, guard, throttled)
         return {
             OperationCode.PREPARE: it.prepare,
             OperationCode.DECIDE: it.decide,
             OperationCode.FINISH: it.finish,
             OperationCode.ABORT: it.abort,
-            OperationCode.WRITE_ONCE: it.write_once,
+            OperationCode.WRITE_ONCE: partial(remembered.receive, table),
             OperationCode.FATE: it.resolution,
             OperationCode.READ_TOGETHER: it.read,
             OperationCode.IS_SETTLED: it.is_settled,

@@ -25,6 +25,7 @@ _AUTHORIZED: Final = "JudgedAtTheDoor"
 def encode_caller(caller: Caller) -> Members:
     """Return the members that describe the caller in a forwarded request."""
     members: Members = {"origin": list(caller.origin)}
+    members |= {"is_resent": caller.is_resent, "invoked_at": caller.invoked_at}
     if (who := caller.principal) is not None:
         names = who.type, who.arn, who.user_id, who.role_arn
         members["principal"] = orjson.dumps([*names, dict(who.keys)]).decode()
@@ -38,9 +39,12 @@ def decode_caller(members: Members, caller: Caller) -> Caller:
         origin, text = Origin(*members["origin"]), members.get("principal")
         has_boundary = bool(members.get("has_boundary"))
         principal = None if text is None else _stand_in(text, caller.account, has_boundary)
+        is_resent, invoked_at = bool(members.get("is_resent")), float(members.get("invoked_at", 0))
     except (TypeError, ValueError, KeyError, AttributeError):
         raise ValidationException("The forwarded request cannot be read") from None
-    return replace(caller, origin=origin, principal=principal)
+    return replace(
+        caller, origin=origin, principal=principal, is_resent=is_resent, invoked_at=invoked_at
+    )
 
 
 def is_stand_in(who: Principal) -> bool:

@@ -39,5 +39,5 @@ async def test_a_leader_without_a_lease_tells_no_outcome_that_a_successor_may_ha
 async def test_a_late_index_throttles_new_writes_but_lets_an_attempt_end(pod):
     pod.node.items.throttled = lambda _: ThrottlingException("an index is behind")
 
-    assert b"an index is behind" in (await pod.ask(OperationCode.WRITE_ONCE, {})).body
+    assert b"an index is behind" in (await pod.ask(OperationCode.PUT_ITEM, {})).body
     assert int((await pod.ask(OperationCode.ABORT, ATTEMPT)).body) == ABORTED

@@ -1,0 +1,81 @@
+"""What a client is told of a resent write, and the attempts of a transaction."""
+
+import pytest
+
+from stator_core.errors import (
+    OutcomeUnknown,
+    ServiceUnavailable,
+    TransactionCanceledException,
+    ValidationException,
+)
+from stator_node.engine.operations.invoked import answer_of
+from stator_node.pending import failed
+from support.capacity.metered import TABLE, key, on_both, with_index
+from support.engine.attempts import EXISTS, adding, attempt, create, number_of, numbered
+
+UPDATE = f"UPDATE {TABLE} SET n = n + 1 WHERE pk = 'a'"
+on_transactions = pytest.mark.parametrize(
+    "call",
+    [
+        ("TransactWriteItems", {"TransactItems": [{"Update": adding(**EXISTS)}]}),
+        ("ExecuteTransaction", {"TransactStatements": [{"Statement": UPDATE}]}),
+    ],
+)
+
+
+def test_a_refusal_that_no_partition_has_stored_does_not_settle_a_resent_write():
+    refused = failed(ValidationException("the key is disabled"))
+
+    assert answer_of(refused, is_resent=False).error is refused.error
+    assert isinstance(answer_of(refused, is_resent=True).error, OutcomeUnknown)
+
+
+@on_transactions
+@on_both
+async def test_a_transaction_with_an_id_needs_no_token(served, call):
+    await create(served)
+    await served.put(numbered("a", 0))
+
+    for invocation in "xxy":
+        await attempt(served, *call, invocation)
+
+    assert await number_of(served) == 2
+
+
+@on_transactions
+@on_both
+async def test_a_late_attempt_does_not_commit_after_the_resent_one_was_cancelled(served, call):
+    operation, body = call[0], call[1] | {"ClientRequestToken": "token"}
+    await create(served)
+    with pytest.raises(TransactionCanceledException):
+        await attempt(served, operation, body, is_resent=True)
+    await served.put(numbered("a", 0))
+    await served.pass_(1)
+
+    with pytest.raises(TransactionCanceledException):
+        await attempt(served, operation, body)
+    assert await number_of(served) == 0
+    await served.pass_(1)
+    await attempt(served, operation, body, "a new call with that token")
+    assert await number_of(served) == 1
+
+
+@on_transactions
+@on_both
+async def test_a_transaction_that_has_waited_for_minutes_is_not_begun(served, call):
+    await create(served)
+    await served.put(numbered("a", 0))
+
+    with pytest.raises(ServiceUnavailable, match="waited for minutes"):
+        await attempt(served, *call, invoked_at=served.clock.now() - 181)
+
+    assert await number_of(served) == 0
+
+
+@on_both
+async def test_a_check_of_its_keys_does_not_settle_a_resent_transaction(served):
+    await served.create(with_index())
+    body = {"TransactItems": [{"Put": {"TableName": TABLE, "Item": key() | {"a": {"N": "1"}}}}]}
+
+    with pytest.raises(OutcomeUnknown):
+        await attempt(served, "TransactWriteItems", body, is_resent=True)
