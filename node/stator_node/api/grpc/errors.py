@@ -2,12 +2,16 @@
 
 `calls.py` packs what the core raised into a status code, a text and a serialized
 google.rpc.Status; the client unpacks them into the same exception. What must hold: every error
-class has a row in STATUS_OF, and a packed error is never larger than the asker can receive, since
-gRPC carries it as a header and breaks the call when a header is too large.
+class has a row in STATUS_OF, and a packed error is never larger than the asker or a proxy can
+receive, since it travels in headers, and a header that is too large breaks the call.
 """
 
 from __future__ import annotations
 
+import re
+import string
+import urllib.parse
+from collections import Counter
 from typing import Any
 
 import grpc
@@ -22,14 +26,19 @@ DOMAIN = "dynamodb.stator.dev"  # of google.rpc.ErrorInfo: whose `reason` it is
 STATUS_DETAILS = "grpc-status-details-bin"  # the trailing metadata that gRPC keeps for rich errors
 ERROR_BYTES_MAX = "x-stator-error-bytes-max"  # request metadata: how large a detail I can receive
 
-# gRPC's own limit for all headers of an answer is 8 KB in C, Java and Python; the text travels a
-# second time beside the details, with every non-ASCII byte spelled as three.
+# nginx takes this much for the names and values of an answer's headers, and gRPC's libraries 8 KB.
+HEADERS_BYTES_MAX = 4_096
+OTHER_HEADERS_BYTES = 160  # all names, both statuses, the content type and a request id
+DETAIL_FRAME_BYTES = 58  # the detail's type URL, with tags and lengths
 TEXT_BYTES_MAX = 512
-DETAIL_BYTES_DEFAULT = 4_096
+CANCELLATION_TEXT_BYTES_MAX = 200  # It only lists the reasons' codes again.
+DETAIL_BYTES_DEFAULT = 0  # for a client that asks for no more than fits HEADERS_BYTES_MAX
 # What a client may ask for: twice the 4 MB of a transaction's items. As a message an item is
 # larger, at most 4.5 times (a map of small values; see the client). gRPC's headers end at 16 MB.
 DETAIL_BYTES_CEILING = 8_388_608
 ITEM_FRAME_BYTES = 8  # at most: an item's tag and length, and what its holder's length grows by
+OMISSION_BYTES = 2  # of `items_omitted`
+UNESCAPED = " " + string.punctuation.replace("%", "")  # in a status text, with letters and digits
 
 Code = grpc.StatusCode
 
@@ -112,15 +121,23 @@ def status_of(error: DynamoDBError) -> grpc.StatusCode:
     return Code.UNKNOWN
 
 
+def error_type_of(name: str) -> str:
+    """Return the contract's ErrorType for DynamoDB's name of an error."""
+    words = re.findall("[A-Z][a-z]*", name.removesuffix("Exception"))
+    return "ERROR_TYPE_" + "_".join(words).upper()
+
+
+ERROR_TYPES = {cls.name(): error_type_of(cls.name()) for cls in STATUS_OF}
+
+
 def pack(
     error: DynamoDBError, operation: str, bytes_max: int
 ) -> tuple[grpc.StatusCode, str, bytes]:
     """The status code, its text, and the google.rpc.Status that tells the rest.
 
-    `bytes_max` bounds the details. Items that do not fit are left out, and the detail says so.
+    The detail gets the room that HEADERS_BYTES_MAX leaves, or `bytes_max` if that is more.
     """
-    code = status_of(error)
-    text = _cut(error.message or error.name(), TEXT_BYTES_MAX)
+    code, text = status_of(error), _status_text(error)
     info = error_details_pb2.ErrorInfo(
         reason=error.name(),
         domain=DOMAIN,
@@ -129,26 +146,38 @@ def pack(
     # gRPC's helpers compare the code and the text with the call's own and refuse a difference.
     status = status_pb2.Status(code=code.value[0], message=text)
     status.details.add().Pack(info)
-    status.details.add().Pack(_detail(error, bytes_max))
+    # The text is percent-encoded, and the status travels as base64.
+    text_bytes = len(urllib.parse.quote(text, safe=UNESCAPED))
+    status_bytes = (HEADERS_BYTES_MAX - OTHER_HEADERS_BYTES - text_bytes) // 4 * 3
+    room = status_bytes - status.ByteSize() - DETAIL_FRAME_BYTES
+    status.details.add().Pack(_detail(error, max(room, bytes_max)))
     return code, text, status.SerializeToString()
 
 
-def _detail(error: DynamoDBError, bytes_max: int) -> Any:
+def _status_text(error: DynamoDBError) -> str:
+    text = error.message or error.name()
+    if "CancellationReasons" in error.members and len(text) > CANCELLATION_TEXT_BYTES_MAX:
+        return error.name()
+    return _cut(text, TEXT_BYTES_MAX)
+
+
+def _detail(error: DynamoDBError, bytes_max: int) -> data_pb2.DynamoDBErrorDetail:
     """Every reason's code; then texts, and then items in their order, as far as there is room."""
-    detail = data_pb2.DynamoDBErrorDetail(type=error.prefix + error.name())
-    if error.message is not None:
-        detail.message = error.message
     members = error.members
     reasons = members.get("CancellationReasons", ())
-    JSON.into_message(
-        detail,
-        {
-            "cancellationReasons": [reason | {"Item": None} for reason in reasons],
-            # ThrottlingException alone spells it with a small letter.
-            "throttlingReasons": members.get("ThrottlingReasons", members.get("throttlingReasons")),
-        },
+    detail = data_pb2.DynamoDBErrorDetail(
+        type=error.prefix + error.name(),
+        error_type=ERROR_TYPES.get(error.name()),
+        message=error.message,
+        cancellation_reasons=[
+            {"code": reason["Code"], "message": reason.get("Message")} for reason in reasons
+        ],
+        # ThrottlingException alone spells it with a small letter.
+        throttling_reasons=members.get("ThrottlingReasons", members.get("throttlingReasons")),
     )
-    _cut_texts(detail, bytes_max)
+    bytes_max -= OMISSION_BYTES
+    if detail.ByteSize() > bytes_max:
+        _shorten(detail, bytes_max)
     room = bytes_max - detail.ByteSize()
     holders: tuple[Any, ...] = (detail, *detail.cancellation_reasons)
     for holder, told in zip(holders, (members, *reasons), strict=True):
@@ -163,18 +192,32 @@ def _detail(error: DynamoDBError, bytes_max: int) -> Any:
     return detail
 
 
-def _cut_texts(detail: Any, bytes_max: int) -> None:
-    if detail.ByteSize() <= bytes_max:
-        return
+def _shorten(detail: data_pb2.DynamoDBErrorDetail, bytes_max: int) -> None:
+    """Cut long texts, and then give up what says least until the detail fits."""
     reasons = detail.cancellation_reasons
-    # A cancellation's own text only lists the codes again.
-    detail.message = _cut(detail.message, TEXT_BYTES_MAX if reasons else bytes_max // 2)
+    message_bytes_max = CANCELLATION_TEXT_BYTES_MAX if reasons else bytes_max // 2
+    detail.message = _cut(detail.message, message_bytes_max)
     for reason in reasons:
         if reason.message:
             reason.message = _cut(reason.message, TEXT_BYTES_MAX)
-    for reason in reversed(reasons):
-        if detail.ByteSize() > bytes_max:
-            reason.ClearField("message")
+    while detail.throttling_reasons and detail.ByteSize() > bytes_max:
+        detail.throttling_reasons.pop()
+    for holder in (*reversed(reasons), detail):
+        if detail.ByteSize() <= bytes_max:
+            return
+        holder.ClearField("message")
+    if detail.ByteSize() > bytes_max:
+        _name_common_code_once(detail)
+
+
+def _name_common_code_once(detail: data_pb2.DynamoDBErrorDetail) -> None:
+    """Only the codes that are longer than ConditionalCheckFailed do not fit a hundred times."""
+    counts = Counter(reason.code for reason in detail.cancellation_reasons)
+    common = max(counts, key=lambda code: counts[code] * len(code))
+    detail.common_cancellation_code = common
+    for reason in detail.cancellation_reasons:
+        if reason.code == common:
+            reason.ClearField("code")
 
 
 def unpack(code: grpc.StatusCode, text: str, status_bytes: bytes | None) -> DynamoDBError:
@@ -194,6 +237,8 @@ def unpack(code: grpc.StatusCode, text: str, status_bytes: bytes | None) -> Dyna
 
 
 def _members_of(detail: Any) -> dict[str, Any]:
+    for reason in detail.cancellation_reasons:
+        reason.code = reason.code or detail.common_cancellation_code
     told = PYTHON.from_message(detail)
     spellings = {
         "item": "Item",

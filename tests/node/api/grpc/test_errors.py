@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import base64
 import re
 from pathlib import Path
 
 import grpc
 import pytest
 from google.rpc import error_details_pb2, status_pb2
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from stator_core import errors
@@ -26,7 +27,31 @@ from stator_node.api.grpc.errors import (
     unpack,
 )
 
-HEADERS_BYTES_MAX = 8_192  # gRPC's own limit, for an answer's headers together
+NGINX_BYTES_MAX = 4_096  # for the names and values of an answer's headers together
+CODES = [
+    "None",
+    "ConditionalCheckFailed",
+    "DuplicateItem",
+    "ItemCollectionSizeLimitExceeded",
+    "ProvisionedThroughputExceeded",
+    "RequestLimitExceeded",
+    "ThrottlingError",
+    "TransactionConflict",
+    "ValidationError",
+]
+
+
+def header_bytes(code: grpc.StatusCode, text: str, details: bytes) -> int:
+    """tests/node/api/grpc/test_behind_nginx.py shows that nginx counts no more."""
+    headers = {
+        ":status": "200",
+        "content-type": "application/grpc",
+        "grpc-status": str(code.value[0]),
+        "grpc-message": re.sub(rb"[^ -$&-~]", b"%00", text.encode()),
+        "grpc-status-details-bin": base64.b64encode(details),
+        "x-amzn-requestid": "0" * 52,
+    }
+    return sum(len(name) + len(value) for name, value in headers.items())
 
 
 def test_every_error_class_has_a_row() -> None:
@@ -37,6 +62,24 @@ def test_every_error_class_has_a_row() -> None:
         if isinstance(cls, type) and issubclass(cls, DynamoDBError) and cls is not DynamoDBError
     }
     assert classes == set(STATUS_OF)
+
+
+def test_the_contract_has_a_type_for_every_error_class_and_no_other() -> None:
+    told = {
+        cls: detail_of(pack(cls("no"), "PutItem", DETAIL_BYTES_DEFAULT)[2]).error_type
+        for cls in STATUS_OF
+    }
+
+    assert sorted([0, *told.values()]) == sorted(data_pb2.ErrorType.values())
+    assert told[errors.TransactionCanceledException] == data_pb2.ERROR_TYPE_TRANSACTION_CANCELED
+
+
+def test_the_contracts_status_reads_what_the_standard_one_does() -> None:
+    details = pack(errors.ValidationException("no"), "PutItem", DETAIL_BYTES_DEFAULT)[2]
+    ours, standard = data_pb2.ErrorStatus.FromString(details), status_pb2.Status.FromString(details)
+
+    assert (ours.code, ours.message) == (standard.code, standard.message) == (3, "no")
+    assert list(ours.details) == list(standard.details)
 
 
 def test_a_refined_error_has_the_status_of_what_it_refines() -> None:
@@ -120,7 +163,7 @@ def test_items_of_cancelled_transactions_are_left_out_too() -> None:
 
 def test_items_are_kept_in_their_order_as_far_as_they_fit() -> None:
     failed = {"Code": "ConditionalCheckFailed", "Message": "The conditional request failed"}
-    whole = failed | {"Item": {"pk": {"S": "x" * 1_500}}}
+    whole = failed | {"Item": {"pk": {"S": "x" * 800}}}
     error = cancelled([whole, None, whole, whole])
 
     returned = unpack(*pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT))
@@ -132,18 +175,54 @@ def test_items_are_kept_in_their_order_as_far_as_they_fit() -> None:
     }
 
 
-@pytest.mark.parametrize("code", ["ValidationError", "ItemCollectionSizeLimitExceeded"])
+@pytest.mark.parametrize("code", CODES)
 @pytest.mark.parametrize("text", ["The conditional request failed", "é" * 5_000], ids=len)
-def test_a_hundred_reasons_fit_the_usual_headers_with_all_their_codes(code, text) -> None:
+def test_a_hundred_reasons_fit_a_proxys_headers_with_all_their_codes(code, text) -> None:
     error = cancelled([{"Code": code, "Message": text, "Item": {"pk": {"S": "a"}}}] * 100)
 
-    _, short, details = pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)
+    packed = pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)
 
-    assert len(short.encode()) * 3 + len(details) * 4 // 3 < HEADERS_BYTES_MAX
-    reasons = detail_of(details).cancellation_reasons
-    assert [reason.code for reason in reasons] == [code] * 100
+    assert header_bytes(*packed) <= NGINX_BYTES_MAX
+    detail = detail_of(packed[2])
+    reasons = detail.cancellation_reasons
+    if len(code) <= len("ConditionalCheckFailed"):
+        assert [reason.code for reason in reasons] == [code] * 100
+    else:
+        assert [reason.code for reason in reasons] == [""] * 100
+        assert detail.common_cancellation_code == code
     if code == "ValidationError":
         assert reasons[0].message[:30] == text[:30]
+
+
+@given(st.lists(st.sampled_from(CODES), min_size=1, max_size=9), st.integers(1, 100))
+@example(CODES[3:5], 100)
+@example([CODES[1], *CODES[3:6], CODES[7]], 100)
+def test_any_mixture_of_codes_arrives(mixed: list[str], count: int) -> None:
+    codes = (mixed * count)[:count]
+    error = cancelled([{"Code": code, "Message": "no"} for code in codes])
+
+    packed = pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)
+
+    assert header_bytes(*packed) <= NGINX_BYTES_MAX
+    assert [reason["Code"] for reason in unpack(*packed).members["CancellationReasons"]] == codes
+
+
+def test_an_item_of_any_size_fits_or_is_left_out() -> None:
+    for size in range(2_300, 2_700):
+        error = errors.ConditionalCheckFailedException("failed", Item={"pk": {"S": "x" * size}})
+        packed = pack(error, "PutItem", DETAIL_BYTES_DEFAULT)
+
+        assert header_bytes(*packed) <= NGINX_BYTES_MAX
+        assert size > 2_500 or detail_of(packed[2]).HasField("item")
+
+
+def test_throttling_reasons_arrive_as_far_as_they_fit() -> None:
+    reasons = [{"reason": str(number), "resource": "a" * 600} for number in range(20)]
+    error = errors.ThrottlingException("slow", throttlingReasons=reasons)
+
+    returned = unpack(*pack(error, "BatchWriteItem", DETAIL_BYTES_DEFAULT))
+
+    assert (returned.message, returned.members) == ("slow", {"ThrottlingReasons": reasons[:4]})
 
 
 @given(
@@ -151,11 +230,10 @@ def test_a_hundred_reasons_fit_the_usual_headers_with_all_their_codes(code, text
 )
 def test_no_message_makes_the_headers_too_large(text: str, times: int) -> None:
     message = text * times
-    _, short, details = pack(errors.ValidationException(message), "Query", DETAIL_BYTES_DEFAULT)
+    code, short, details = pack(errors.ValidationException(message), "Query", DETAIL_BYTES_DEFAULT)
 
     assert len(short.encode()) <= TEXT_BYTES_MAX
-    # The text is percent-encoded, the details travel as base64.
-    assert len(short.encode()) * 3 + len(details) * 4 // 3 < HEADERS_BYTES_MAX
+    assert header_bytes(code, short, details) <= NGINX_BYTES_MAX
     beginning, _, end = detail_of(details).message.partition("…")
     assert message.startswith(beginning)
     assert message.endswith(end)

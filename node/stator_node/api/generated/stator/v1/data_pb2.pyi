@@ -1,5 +1,6 @@
 import datetime
 
+from google.protobuf import any_pb2 as _any_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
@@ -170,6 +171,57 @@ class TimeToLiveStatus(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     TIME_TO_LIVE_STATUS_DISABLING: _ClassVar[TimeToLiveStatus]
     TIME_TO_LIVE_STATUS_ENABLED: _ClassVar[TimeToLiveStatus]
     TIME_TO_LIVE_STATUS_DISABLED: _ClassVar[TimeToLiveStatus]
+
+class ErrorType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    ERROR_TYPE_UNSPECIFIED: _ClassVar[ErrorType]
+    ERROR_TYPE_VALIDATION: _ClassVar[ErrorType]
+    ERROR_TYPE_SERIALIZATION: _ClassVar[ErrorType]
+    ERROR_TYPE_UNKNOWN_OPERATION: _ClassVar[ErrorType]
+    ERROR_TYPE_MISSING_AUTHENTICATION_TOKEN: _ClassVar[ErrorType]
+    ERROR_TYPE_INCOMPLETE_SIGNATURE: _ClassVar[ErrorType]
+    ERROR_TYPE_UNRECOGNIZED_CLIENT: _ClassVar[ErrorType]
+    ERROR_TYPE_INVALID_SIGNATURE: _ClassVar[ErrorType]
+    ERROR_TYPE_EXPIRED_TOKEN: _ClassVar[ErrorType]
+    ERROR_TYPE_ACCESS_DENIED: _ClassVar[ErrorType]
+    ERROR_TYPE_REQUEST_ENTITY_TOO_LARGE: _ClassVar[ErrorType]
+    ERROR_TYPE_RESOURCE_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_RESOURCE_IN_USE: _ClassVar[ErrorType]
+    ERROR_TYPE_LIMIT_EXCEEDED: _ClassVar[ErrorType]
+    ERROR_TYPE_CONDITIONAL_CHECK_FAILED: _ClassVar[ErrorType]
+    ERROR_TYPE_DUPLICATE_ITEM: _ClassVar[ErrorType]
+    ERROR_TYPE_TRANSACTION_CANCELED: _ClassVar[ErrorType]
+    ERROR_TYPE_TRANSACTION_CONFLICT: _ClassVar[ErrorType]
+    ERROR_TYPE_REPLICATED_WRITE_CONFLICT: _ClassVar[ErrorType]
+    ERROR_TYPE_TRANSACTION_IN_PROGRESS: _ClassVar[ErrorType]
+    ERROR_TYPE_IDEMPOTENT_PARAMETER_MISMATCH: _ClassVar[ErrorType]
+    ERROR_TYPE_PROVISIONED_THROUGHPUT_EXCEEDED: _ClassVar[ErrorType]
+    ERROR_TYPE_THROTTLING: _ClassVar[ErrorType]
+    ERROR_TYPE_REQUEST_LIMIT_EXCEEDED: _ClassVar[ErrorType]
+    ERROR_TYPE_ITEM_COLLECTION_SIZE_LIMIT_EXCEEDED: _ClassVar[ErrorType]
+    ERROR_TYPE_EXPIRED_ITERATOR: _ClassVar[ErrorType]
+    ERROR_TYPE_TRIMMED_DATA_ACCESS: _ClassVar[ErrorType]
+    ERROR_TYPE_POLICY_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_TABLE_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_BACKUP_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_EXPORT_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_IMPORT_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_TABLE_ALREADY_EXISTS: _ClassVar[ErrorType]
+    ERROR_TYPE_TABLE_IN_USE: _ClassVar[ErrorType]
+    ERROR_TYPE_BACKUP_IN_USE: _ClassVar[ErrorType]
+    ERROR_TYPE_CONTINUOUS_BACKUPS_UNAVAILABLE: _ClassVar[ErrorType]
+    ERROR_TYPE_POINT_IN_TIME_RECOVERY_UNAVAILABLE: _ClassVar[ErrorType]
+    ERROR_TYPE_INVALID_RESTORE_TIME: _ClassVar[ErrorType]
+    ERROR_TYPE_INVALID_EXPORT_TIME: _ClassVar[ErrorType]
+    ERROR_TYPE_EXPORT_CONFLICT: _ClassVar[ErrorType]
+    ERROR_TYPE_IMPORT_CONFLICT: _ClassVar[ErrorType]
+    ERROR_TYPE_GLOBAL_TABLE_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_GLOBAL_TABLE_ALREADY_EXISTS: _ClassVar[ErrorType]
+    ERROR_TYPE_REPLICA_NOT_FOUND: _ClassVar[ErrorType]
+    ERROR_TYPE_REPLICA_ALREADY_EXISTS: _ClassVar[ErrorType]
+    ERROR_TYPE_INTERNAL_SERVER_ERROR: _ClassVar[ErrorType]
+    ERROR_TYPE_OUTCOME_UNKNOWN: _ClassVar[ErrorType]
+    ERROR_TYPE_SERVICE_UNAVAILABLE: _ClassVar[ErrorType]
 RETURN_VALUE_UNSPECIFIED: ReturnValue
 RETURN_VALUE_NONE: ReturnValue
 RETURN_VALUE_ALL_OLD: ReturnValue
@@ -265,6 +317,54 @@ TIME_TO_LIVE_STATUS_ENABLING: TimeToLiveStatus
 TIME_TO_LIVE_STATUS_DISABLING: TimeToLiveStatus
 TIME_TO_LIVE_STATUS_ENABLED: TimeToLiveStatus
 TIME_TO_LIVE_STATUS_DISABLED: TimeToLiveStatus
+ERROR_TYPE_UNSPECIFIED: ErrorType
+ERROR_TYPE_VALIDATION: ErrorType
+ERROR_TYPE_SERIALIZATION: ErrorType
+ERROR_TYPE_UNKNOWN_OPERATION: ErrorType
+ERROR_TYPE_MISSING_AUTHENTICATION_TOKEN: ErrorType
+ERROR_TYPE_INCOMPLETE_SIGNATURE: ErrorType
+ERROR_TYPE_UNRECOGNIZED_CLIENT: ErrorType
+ERROR_TYPE_INVALID_SIGNATURE: ErrorType
+ERROR_TYPE_EXPIRED_TOKEN: ErrorType
+ERROR_TYPE_ACCESS_DENIED: ErrorType
+ERROR_TYPE_REQUEST_ENTITY_TOO_LARGE: ErrorType
+ERROR_TYPE_RESOURCE_NOT_FOUND: ErrorType
+ERROR_TYPE_RESOURCE_IN_USE: ErrorType
+ERROR_TYPE_LIMIT_EXCEEDED: ErrorType
+ERROR_TYPE_CONDITIONAL_CHECK_FAILED: ErrorType
+ERROR_TYPE_DUPLICATE_ITEM: ErrorType
+ERROR_TYPE_TRANSACTION_CANCELED: ErrorType
+ERROR_TYPE_TRANSACTION_CONFLICT: ErrorType
+ERROR_TYPE_REPLICATED_WRITE_CONFLICT: ErrorType
+ERROR_TYPE_TRANSACTION_IN_PROGRESS: ErrorType
+ERROR_TYPE_IDEMPOTENT_PARAMETER_MISMATCH: ErrorType
+ERROR_TYPE_PROVISIONED_THROUGHPUT_EXCEEDED: ErrorType
+ERROR_TYPE_THROTTLING: ErrorType
+ERROR_TYPE_REQUEST_LIMIT_EXCEEDED: ErrorType
+ERROR_TYPE_ITEM_COLLECTION_SIZE_LIMIT_EXCEEDED: ErrorType
+ERROR_TYPE_EXPIRED_ITERATOR: ErrorType
+ERROR_TYPE_TRIMMED_DATA_ACCESS: ErrorType
+ERROR_TYPE_POLICY_NOT_FOUND: ErrorType
+ERROR_TYPE_TABLE_NOT_FOUND: ErrorType
+ERROR_TYPE_BACKUP_NOT_FOUND: ErrorType
+ERROR_TYPE_EXPORT_NOT_FOUND: ErrorType
+ERROR_TYPE_IMPORT_NOT_FOUND: ErrorType
+ERROR_TYPE_TABLE_ALREADY_EXISTS: ErrorType
+ERROR_TYPE_TABLE_IN_USE: ErrorType
+ERROR_TYPE_BACKUP_IN_USE: ErrorType
+ERROR_TYPE_CONTINUOUS_BACKUPS_UNAVAILABLE: ErrorType
+ERROR_TYPE_POINT_IN_TIME_RECOVERY_UNAVAILABLE: ErrorType
+ERROR_TYPE_INVALID_RESTORE_TIME: ErrorType
+ERROR_TYPE_INVALID_EXPORT_TIME: ErrorType
+ERROR_TYPE_EXPORT_CONFLICT: ErrorType
+ERROR_TYPE_IMPORT_CONFLICT: ErrorType
+ERROR_TYPE_GLOBAL_TABLE_NOT_FOUND: ErrorType
+ERROR_TYPE_GLOBAL_TABLE_ALREADY_EXISTS: ErrorType
+ERROR_TYPE_REPLICA_NOT_FOUND: ErrorType
+ERROR_TYPE_REPLICA_ALREADY_EXISTS: ErrorType
+ERROR_TYPE_INTERNAL_SERVER_ERROR: ErrorType
+ERROR_TYPE_OUTCOME_UNKNOWN: ErrorType
+ERROR_TYPE_SERVICE_UNAVAILABLE: ErrorType
 
 class AttributeValue(_message.Message):
     __slots__ = ("s", "n", "b", "ss", "ns", "bs", "m", "l", "bool", "null")
@@ -1984,6 +2084,16 @@ class GetRecordsResponse(_message.Message):
     next_shard_iterator: str
     def __init__(self, records: _Optional[_Iterable[_Union[Record, _Mapping]]] = ..., next_shard_iterator: _Optional[str] = ...) -> None: ...
 
+class ErrorStatus(_message.Message):
+    __slots__ = ("code", "message", "details")
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    DETAILS_FIELD_NUMBER: _ClassVar[int]
+    code: int
+    message: str
+    details: _containers.RepeatedCompositeFieldContainer[_any_pb2.Any]
+    def __init__(self, code: _Optional[int] = ..., message: _Optional[str] = ..., details: _Optional[_Iterable[_Union[_any_pb2.Any, _Mapping]]] = ...) -> None: ...
+
 class CancellationReason(_message.Message):
     __slots__ = ("code", "message", "item")
     CODE_FIELD_NUMBER: _ClassVar[int]
@@ -2003,17 +2113,21 @@ class ThrottlingReason(_message.Message):
     def __init__(self, reason: _Optional[str] = ..., resource: _Optional[str] = ...) -> None: ...
 
 class DynamoDBErrorDetail(_message.Message):
-    __slots__ = ("type", "message", "item", "cancellation_reasons", "throttling_reasons", "items_omitted")
+    __slots__ = ("type", "error_type", "message", "item", "cancellation_reasons", "common_cancellation_code", "throttling_reasons", "items_omitted")
     TYPE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     ITEM_FIELD_NUMBER: _ClassVar[int]
     CANCELLATION_REASONS_FIELD_NUMBER: _ClassVar[int]
+    COMMON_CANCELLATION_CODE_FIELD_NUMBER: _ClassVar[int]
     THROTTLING_REASONS_FIELD_NUMBER: _ClassVar[int]
     ITEMS_OMITTED_FIELD_NUMBER: _ClassVar[int]
     type: str
+    error_type: ErrorType
     message: str
     item: AttributeMap
     cancellation_reasons: _containers.RepeatedCompositeFieldContainer[CancellationReason]
+    common_cancellation_code: str
     throttling_reasons: _containers.RepeatedCompositeFieldContainer[ThrottlingReason]
     items_omitted: bool
-    def __init__(self, type: _Optional[str] = ..., message: _Optional[str] = ..., item: _Optional[_Union[AttributeMap, _Mapping]] = ..., cancellation_reasons: _Optional[_Iterable[_Union[CancellationReason, _Mapping]]] = ..., throttling_reasons: _Optional[_Iterable[_Union[ThrottlingReason, _Mapping]]] = ..., items_omitted: _Optional[bool] = ...) -> None: ...
+    def __init__(self, type: _Optional[str] = ..., error_type: _Optional[_Union[ErrorType, str]] = ..., message: _Optional[str] = ..., item: _Optional[_Union[AttributeMap, _Mapping]] = ..., cancellation_reasons: _Optional[_Iterable[_Union[CancellationReason, _Mapping]]] = ..., common_cancellation_code: _Optional[str] = ..., throttling_reasons: _Optional[_Iterable[_Union[ThrottlingReason, _Mapping]]] = ..., items_omitted: _Optional[bool] = ...) -> None: ...
