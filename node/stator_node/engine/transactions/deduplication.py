@@ -144,8 +144,9 @@ class Deduplication:
         for portion in _portions(writes):
             if ended:
                 yield None
-            outcomes = [begun(partial(self._write, write)) for write in writes[portion]]
-            ended += [answer_of(outcome, is_resent) for outcome in outcomes]
+            for write in writes[portion]:
+                outcome: Pending[bytes] = begun(partial(self._write, write))
+                ended.append(answer_of(outcome, is_resent))
             yield all_ended(ended[portion])
             away = [end.error for end in ended if isinstance(end.error, ServiceUnavailable)]
             if away:  # Each further portion might wait its own seconds for the same partition.

@@ -48,7 +48,7 @@ def test_an_attempt_that_may_have_outlived_its_memo_is_not_begun():
         outcome(late)
 
 
-@pytest.mark.parametrize(("remembered", "is_strong"), [(None, True), (BEGUN, True), (BEGUN, False)])
+@pytest.mark.parametrize("remembered, is_strong", [(None, True), (BEGUN, True), (BEGUN, False)])
 def test_a_write_that_a_strong_table_may_have_done_is_not_resent(remembered, is_strong):
     assert outcome(FIRST, remembered, is_strong=is_strong) is None
     with pytest.raises(OutcomeUnknown):

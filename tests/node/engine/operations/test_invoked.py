@@ -10,8 +10,8 @@ from stator_core.errors import (
 )
 from stator_node.engine.operations.invoked import answer_of
 from stator_node.pending import failed
+from support.capacity.attempts import EXISTS, adding, attempt, create, number_of, numbered
 from support.capacity.metered import TABLE, key, on_both, with_index
-from support.engine.attempts import EXISTS, adding, attempt, create, number_of, numbered
 
 UPDATE = f"UPDATE {TABLE} SET n = n + 1 WHERE pk = 'a'"
 on_transactions = pytest.mark.parametrize(

@@ -17,6 +17,7 @@ from stator_core.errors import (
 )
 from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from support.capacity.attempts import EXISTS, adding, attempt, create, number_of, numbered
 from support.capacity.metered import (
     EXCEEDED,
     TABLE,
@@ -28,7 +29,6 @@ from support.capacity.metered import (
     sized,
     with_index,
 )
-from support.engine.attempts import EXISTS, adding, attempt, create, number_of, numbered
 from support.engine.two_tables import AWAY, BOTH, add, on_two_tables
 
 RESENT = {"is_resent": True}
@@ -91,7 +91,7 @@ async def test_a_first_attempt_that_was_refused_leaves_its_id_free(served):
 
 
 @pytest.mark.parametrize(
-    ("members", "error"),
+    "members, error",
     [
         ({"ConditionExpression": "n > :one"}, ConditionalCheckFailedException),
         ({}, ValidationException),
