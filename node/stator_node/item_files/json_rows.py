@@ -8,7 +8,7 @@ from typing import Any
 
 import orjson
 
-from stator_node.api.http import json_tokens
+from stator_node.api import json_tokens
 from stator_node.item_files.rows import (
     ITEM_TWICE,
     ROW_TOKENS_MAX,

@@ -33,7 +33,7 @@ from stator_node.roles.role import CannotStart, cannot_listen, cannot_start
 from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
-    from stator_node.api.grpc.calls import GrpcCalls
+    from stator_node.api.grpc.services import GrpcServices
 
 DRAIN_SECONDS = 10.0
 
@@ -89,37 +89,34 @@ class ClientServers:
         admission = Admission()
         http = make_http(admission=admission)
 
-        def make_calls(address: str) -> GrpcCalls:
-            from stator_node.api.grpc.calls import GrpcCalls
+        def make_services(address: str) -> GrpcServices:
+            from stator_node.api.grpc.callers import Callers
+            from stator_node.api.grpc.services import GrpcServices
 
-            return GrpcCalls(
-                executor,
+            callers = Callers(
                 access_keys,
                 clock,
                 account=account,
                 region=region,
                 address=address,
                 is_tls=certificate is not None,
+                bearers=None if directory is None else Bearers(directory, clock),
+                admits_page=cors.admits,
+            )
+            return GrpcServices(
+                executor,
+                callers,
+                clock,
                 deduplicate_retries=settings.deduplicate_retries,
                 sample=tracing.sample,
-                bearers=None if directory is None else Bearers(directory, clock),
                 turned_away=turned_away,
-                admits_page=cors.admits,
                 admission=admission,
             )
 
         grpc = machine.part(GrpcServer)(
-            make_calls, credentials=certificate and certificate.credentials
+            make_services, credentials=certificate and certificate.credentials
         )
-        tls = None if certificate is None else certificate.context
-        with cannot_listen(settings.host, settings.port, "--port"):
-            await http.start(settings.host, settings.port, tls=tls, earlier=earlier)
-        try:
-            with cannot_listen(settings.host, settings.grpc_port, "--grpc-port"):
-                grpc_port = await grpc.start(settings.host, settings.grpc_port)
-        except CannotStart:
-            await http.stop(0.0)
-            raise
+        grpc_port = await _listen(settings, http, grpc, certificate, earlier)
         renewal = None if certificate is None else periodic.start(certificate.run)
         accepts_any = access_keys.accepts_any
         servers = make_http, http, grpc, grpc_port
@@ -152,6 +149,25 @@ class ClientServers:
             self.renewal.cancel()
         await asyncio.gather(self.http.stop(DRAIN_SECONDS), self.grpc.stop(DRAIN_SECONDS))
         await self.tracing.close()
+
+
+async def _listen(
+    settings: LocalSettings | GatewaySettings,
+    http: HttpServer,
+    grpc: GrpcServer,
+    certificate: ServerCertificate | None,
+    earlier: Sockets | None,
+) -> int:
+    """Open both ports or neither, and return gRPC's. Raises CannotStart."""
+    tls = None if certificate is None else certificate.context
+    with cannot_listen(settings.host, settings.port, "--port"):
+        await http.start(settings.host, settings.port, tls=tls, earlier=earlier)
+    try:
+        with cannot_listen(settings.host, settings.grpc_port, "--grpc-port"):
+            return await grpc.start(settings.host, settings.grpc_port)
+    except CannotStart:
+        await http.stop(0.0)
+        raise
 
 
 def _cors(settings: LocalSettings | GatewaySettings, is_open: bool) -> Cors:

@@ -14,7 +14,8 @@ from stator_core.errors import (
     UnknownOperationException,
 )
 from stator_node.api.http.request import ExtraEndpoint
-from stator_node.api.http.response import Answer, error_body
+from stator_node.api.http.response import Answer
+from stator_node.api.json_body import error_body
 from stator_node.api.sigv4_claim import Body
 from stator_node.interfaces import ApiOperation
 from stator_node.printing import announce

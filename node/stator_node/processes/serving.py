@@ -73,7 +73,7 @@ async def serving(
         stack.push_async_callback(servers.close)
         settings = role.settings
         if not isinstance(settings, LocalSettings) or settings.zones > 1 or settings.preload:
-            servers.grpc.load_calls()
+            servers.grpc.load_services()
         role.queues.append(servers.http.admission)
         for ports in role.ports:
             stack.push_async_callback(ports.close, DRAIN_SECONDS)

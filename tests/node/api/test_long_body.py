@@ -2,7 +2,7 @@
 
 from hashlib import sha256
 
-from stator_node.api.http.json_tokens import at_most
+from stator_node.api.json_tokens import at_most
 from stator_node.api.long_body import LongBody
 
 

@@ -107,7 +107,9 @@ def stand_ins(process, plan):
         Housekeeper: lambda it, *_: SimpleNamespace(database=it, run=_nothing, reclaim=_nothing),
         ResourceUse: lambda *_: SimpleNamespace(report=dict),
         FileProbe: lambda _: partial(_probe, node),
-        GrpcServer: lambda *_, **__: SimpleNamespace(start=_nothing, stop=_nothing, load_calls=int),
+        GrpcServer: lambda *_, **__: SimpleNamespace(
+            start=_nothing, stop=_nothing, load_services=int
+        ),
         OpenStore: lambda _: outside.store,
         TargetCalls: outside.target_calls,
         KmsKeySource: partial(KmsKeySource, monotonic=lambda: KMS_SPEED * node.clock.monotonic()),

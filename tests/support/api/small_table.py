@@ -15,10 +15,11 @@ import orjson
 
 from stator_core.errors import DynamoDBError, ResourceNotFoundException
 from stator_node.api.access_keys import AccessKeys
-from stator_node.api.grpc.calls import GrpcCalls
+from stator_node.api.grpc.callers import Callers
 from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.server import GrpcServer
+from stator_node.api.grpc.services import GrpcServices
 from stator_node.clock import SystemClock
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
@@ -100,16 +101,21 @@ async def running_endpoint(
     limits: GrpcLimits | None = None,
     port: int = 0,
     credentials: Any = None,
+    bearers: Any = None,
+    clock: Any = None,
     **options: Any,
 ) -> AsyncIterator[tuple[GrpcServer, str]]:
     """A server on this port of this machine, or on a free one, and its address."""
     keys, place = access_keys or AccessKeys.any_key(), {"account": "0" * 12, "region": "us-east-1"}
 
-    def make_calls(address: str) -> GrpcCalls:
-        known = {"address": address, "limits": limits, "is_tls": credentials is not None}
-        return GrpcCalls(table, keys, SystemClock(), **place, **known, **options)
+    clock = clock or SystemClock()
 
-    endpoint = GrpcServer(make_calls, limits, credentials)
+    def make_services(address: str) -> GrpcServices:
+        known = {"address": address, "is_tls": credentials is not None, "bearers": bearers}
+        callers = Callers(keys, clock, **place, **known)
+        return GrpcServices(table, callers, clock, limits=limits, **options)
+
+    endpoint = GrpcServer(make_services, limits, credentials)
     port = await endpoint.start("127.0.0.1", port)
     try:
         yield endpoint, f"127.0.0.1:{port}"

@@ -2,11 +2,10 @@
 
 Arrives: a serialized request and its metadata, from `server.py`. Leaves: a serialized answer, or a
 status with DynamoDB's error in its details. It asks the same Executor as `api/http/server.py`.
-Read next: `signature.py` (who is it), `convert.py` (what is asked), `errors.py`.
+Read next: `callers.py` (who is it), `convert.py` (what is asked), `errors.py`.
 
 What must hold: nothing is believed before its signature is; a request whose deadline has passed is
-not begun; after `drain` load balancers look elsewhere, while requests that still arrive are
-answered.
+not begun.
 """
 
 from __future__ import annotations
@@ -15,19 +14,15 @@ import asyncio
 import logging
 import os
 import sys
-from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any, NoReturn, Protocol
+from typing import Any, NoReturn
 
 import grpc
 import grpc.aio
 import orjson
 from google.protobuf.message import DecodeError
-from grpc_health.v1 import health, health_pb2, health_pb2_grpc
-from grpc_reflection.v1alpha import reflection, reflection_pb2_grpc
 
 from stator_core.errors import (
-    AccessDeniedException,
     DynamoDBError,
     InternalServerError,
     RequestEntityTooLargeException,
@@ -37,136 +32,68 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.model.values.rules import NESTING
-from stator_node.api.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.api.admission import Admission
 from stator_node.api.grpc import errors as grpc_errors
-from stator_node.api.grpc import signature as grpc_signature
-from stator_node.api.grpc.contract import OPERATIONS, SERVICE, Operation
+from stator_node.api.grpc.callers import Callers, Metadata
+from stator_node.api.grpc.contract import OPERATIONS, Operation
 from stator_node.api.grpc.convert import JSON
 from stator_node.api.grpc.limits import GrpcLimits
-from stator_node.api.grpc.signing import ACCESS_KEY, AUTHORIZATION, ROLE
 from stator_node.api.grpc.values import TooManyValues
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
-from stator_node.api.origins import USER_AGENT, grpc_origin
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
-from stator_node.api.unauthenticated_limit import NOBODY
 from stator_node.interfaces import (
     Caller,
-    Clock,
     Executor,
-    Origin,
     Receipt,
     RefusalCallback,
     ignore_refusal,
 )
 from stator_node.pending import Pending, wait_until_set
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
-from stator_node.web_pages import NOT_LISTED
 
-ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
 REQUEST_ID = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
 
 TOO_MANY_VALUES = "The request holds too many attribute values."
 
-Metadata = Mapping[str, str | bytes]
-
 log = logging.getLogger(__name__)
-
-
-class Bearers(Protocol):
-    """Finds callers who show a token instead of a signature. See `sessions/bearers.py`."""
-
-    def has_providers(self) -> bool: ...
-    def caller(self, token: str, role: str, nobody: Caller) -> Caller: ...
 
 
 class DeadlinePassed(Exception):
     """The caller's deadline, or ours, came before the answer. The text says if work had begun."""
 
 
-class _StandardServices:
-    """gRPC's health and reflection. Their generated code takes this for a server."""
-
-    def __init__(self, servicer: health.aio.HealthServicer) -> None:
-        self._handlers: list[grpc.GenericRpcHandler] = []
-        health_pb2_grpc.add_HealthServicer_to_server(servicer, self)
-        names = SERVICE.full_name, health.SERVICE_NAME, reflection.SERVICE_NAME
-        reflecting = reflection.aio.ReflectionServicer(names)
-        reflection_pb2_grpc.add_ServerReflectionServicer_to_server(reflecting, self)
-
-    def add_generic_rpc_handlers(self, handlers: Iterable[grpc.GenericRpcHandler]) -> None:
-        self._handlers += handlers
-
-    def add_registered_method_handlers(self, *_: object) -> None:
-        """Do nothing, because these are the same handlers again."""
-
-    def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
-        return next(filter(None, (each.service(details) for each in self._handlers)), None)
-
-
 class GrpcCalls:
-    """Answers the calls of one server, which listens at `address`."""
+    """Answers the unary calls of one server. `handlers` has one for each method."""
 
     def __init__(
         self,
         executor: Executor,
-        access_keys: AccessKeys,
-        clock: Clock,
+        callers: Callers,
         *,
-        account: str,
-        region: str,
-        address: str = "",
         limits: GrpcLimits | None = None,
-        is_tls: bool = False,
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
-        bearers: Bearers | None = None,
         turned_away: RefusalCallback = ignore_refusal,
-        admits_page: Callable[[bytes], bool] = lambda _: False,
         admission: Admission | None = None,
     ) -> None:
         self.requests_under_way = 0
         self.admission = admission or Admission()
         self._executor = executor
-        self._access_keys = access_keys
-        self._clock = clock
-        self._account = account
-        self._region = region
-        self._address = address  # gRPC hides what the client dialled.
+        self._callers = callers
         self._limits = limits or GrpcLimits()
-        self._is_tls = is_tls
         self._deduplicate_retries = deduplicate_retries
         self._sample = sample
-        self._bearers = bearers
         self._turned_away = turned_away
-        self._admits_page = admits_page
         self._request_id = RequestIds(os.urandom).next
-        self._reload_at = 0.0  # monotonic seconds
         self.is_stopping = False
         self._idle = asyncio.Event()
         self._idle.set()
-        self._health = health.aio.HealthServicer()
-        self._standard = _StandardServices(self._health)
-        self._handlers = {each.method: self._handler(each) for each in OPERATIONS.values()}
-
-    async def announce(self) -> None:
-        """Have health checks answered with SERVING. Nothing that it awaits has to wait."""
-        await self._health.set(SERVICE.full_name, health_pb2.HealthCheckResponse.SERVING)
-
-    async def drain(self) -> None:
-        """Tell load balancers to look elsewhere. Requests that still arrive are answered."""
-        await self._health.enter_graceful_shutdown()
+        self.handlers = {each.method: self._handler(each) for each in OPERATIONS.values()}
 
     async def finish(self, grace_seconds: float) -> None:
-        """Begin nothing new, and wait so long for what is under way."""
-        await self.drain()
-        self.is_stopping = True
+        """Wait so long for what is under way."""
         await wait_until_set(self._idle, grace_seconds)
-
-    def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
-        """Return the handler of a call, or None if there is no such method."""
-        return self._handlers.get(details.method) or self._standard.handler_of(details)
 
     def _handler(self, operation: Operation) -> grpc.RpcMethodHandler:
         async def serve(request: bytes, context: grpc.aio.ServicerContext) -> bytes:
@@ -249,9 +176,11 @@ class GrpcCalls:
         peer: str,
         receipt: Receipt | None,
     ) -> tuple[dict[str, Any], Caller]:
-        origin = grpc_origin(peer, self._is_tls, metadata.get(USER_AGENT, ""))
-        signer = self._bearer(metadata, origin) or self._authenticate(operation, request, metadata)
-        caller = replace(signer, origin=origin, receipt=receipt)
+        if len(request) > self._limits.request_bytes_max:
+            raise RequestEntityTooLargeException
+        origin = self._callers.origin_of(peer, metadata)
+        signer = self._callers.identify(operation.method, request, metadata, origin)
+        caller = replace(signer, receipt=receipt)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if self._sample is not None:
@@ -262,37 +191,6 @@ class GrpcCalls:
             return JSON.from_request(_parse(operation, request), self._limits.values_max), caller
         except TooManyValues:
             raise RequestEntityTooLargeException(TOO_MANY_VALUES) from None
-
-    def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
-        """Return a bearer token's caller, or None if there is no token or it is for a proxy."""
-        shown, bearers = metadata.get(AUTHORIZATION), self._bearers
-        if shown is None or bearers is None or ACCESS_KEY in metadata:
-            return None
-        scheme, _, token = str(shown).partition(" ")
-        is_open = self._access_keys.accepts_any and not bearers.has_providers()
-        if scheme.lower() != "bearer" or is_open:
-            return None
-        nobody = Caller(
-            "", self._account, self._region, self._address, origin=origin, principal=NOBODY
-        )
-        return bearers.caller(token.strip(), str(metadata.get(ROLE, "")), nobody)
-
-    def _authenticate(self, operation: Operation, request: bytes, metadata: Metadata) -> Caller:
-        keys = self._access_keys
-        if self._clock.monotonic() >= self._reload_at:
-            self._reload_at = self._clock.monotonic() + RELOAD_SECONDS
-            keys.reload()
-        if grpc_signature.is_taken_unverified(metadata, keys):
-            # Under TLS a browser speaks HTTP/2 too.
-            if "origin" in metadata and not self._admits_page(str(metadata["origin"]).encode()):
-                raise AccessDeniedException(NOT_LISTED)
-            access_key = grpc_signature.claimed_access_key(metadata) or ANONYMOUS
-            return Caller(access_key, self._account, self._region, self._address)
-        key = grpc_signature.verify(operation.method, request, metadata, keys, self._clock.now())
-        keys.used(key, "dynamodb", self._region)
-        return Caller(
-            key.access_key_id, self._account, self._region, self._address, principal=key.principal
-        )
 
     def _wait_seconds(self, remaining_seconds: float | None) -> float:
         longest = self._limits.wait_seconds_max

@@ -13,7 +13,7 @@ class GrpcLimits:
     """What one server takes. The defaults are the product's; tests make them small."""
 
     request_bytes_max: int = REQUEST_BYTES_MAX
-    # As the HTTP server's `body_tokens_max`: a legal item of the smallest values has half of that.
+    # As `json_body.BODY_TOKENS_MAX`: a legal item of the smallest values has half of that.
     # Actions and names count too, and have the last thousands.
     values_max: int = 430_000
     metadata_bytes_max: int = 16_384  # as the HTTP server's header block
@@ -26,12 +26,26 @@ class GrpcLimits:
     idle_seconds_max: float = 900.0  # a connection without requests
     # Then a client is asked to connect again, so that gateways that came later get their share.
     age_seconds_max: float = 240.0  # gRPC adds a jitter of a tenth
-    age_grace_seconds: float = 120.0  # for the calls that are under way at that moment
+    # For what is under way at that moment: a stream that is new then, and its last call.
+    age_grace_seconds: float = 120.0
+
+    # Streams of calls.
+    streams_max: int = 10_000
+    heartbeat_seconds: float = 1.0
+    stream_ending_seconds: float = 40.0  # At this age its client is asked to open another.
+    stream_seconds_max: float = 60.0  # From this age on, none of its calls begins.
+    stream_stop_seconds: float = 1.0  # the same, from the server's stop
+    stream_request_bytes_max: int = 8 * 1_048_576  # With more unanswered, a stream is not read.
+    lane_bytes_max: int = 100 * 1_048_576  # that one lane reserves for answers: 256 items
+    held_bytes_max: int = 256 * 1_048_576  # by all streams together
+    unread_seconds_max: float = 30.0  # that one message may wait for its client
+    stalled_seconds_max: float = 3.0  # the same, while the streams have used up their memory
 
     def options(self) -> list[tuple[str, int]]:
         """Return the limits as gRPC's channel arguments."""
         return [
-            ("grpc.max_receive_message_length", self.request_bytes_max),
+            # A longer message breaks its stream. A call that is merely too large fails alone.
+            ("grpc.max_receive_message_length", 2 * self.request_bytes_max),
             # An answer of 16 MB of items is larger as a message; only the core bounds it.
             ("grpc.max_send_message_length", -1),
             ("grpc.max_metadata_size", self.metadata_bytes_max),

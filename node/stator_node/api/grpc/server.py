@@ -1,4 +1,4 @@
-"""The gRPC server: it listens, and hands each call to `calls.py`.
+"""The gRPC server: it listens, and hands each call to `services.py`.
 
 That module and protobuf take a twentieth of a start. So they are loaded by the first call, unless
 the process asks for them sooner.
@@ -18,26 +18,26 @@ from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.printing import host_and_port
 
 if TYPE_CHECKING:
-    from stator_node.api.grpc.calls import GrpcCalls
+    from stator_node.api.grpc.services import GrpcServices
 
 # For answers that have left our hands and not yet the machine, when the server stops.
 FLUSH_SECONDS = 0.2
 
 
 class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no types.
-    """The gRPC port. Call `start`, then `stop`. `make_calls` gets the address listened on."""
+    """The gRPC port. Call `start`, then `stop`. `make_services` gets the address listened on."""
 
     def __init__(
         self,
-        make_calls: Callable[[str], GrpcCalls],
+        make_services: Callable[[str], GrpcServices],
         limits: GrpcLimits | None = None,
         credentials: grpc.ServerCredentials | None = None,
     ) -> None:
-        self._make_calls = make_calls
+        self._make_services = make_services
         self._limits = limits or GrpcLimits()
         self._credentials = credentials
         self._address = ""
-        self._calls: GrpcCalls | None = None
+        self._services: GrpcServices | None = None
         self._announcing: asyncio.Task[None] | None = None
         self._server: grpc.aio.Server | None = None
         self._is_stopping = False
@@ -62,18 +62,19 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         self._server = server
         return bound
 
-    def load_calls(self) -> GrpcCalls:
-        """Return the calls, which are made at the first use. Call it only after `start`."""
-        if self._calls is None:
-            self._calls = self._make_calls(self._address)
-            self._calls.is_stopping = self._is_stopping
+    def load_services(self) -> GrpcServices:
+        """Return the services, which are made at the first use. Call it only after `start`."""
+        if self._services is None:
+            self._services = self._make_services(self._address)
+            if self._is_stopping:
+                self._services.stop()
             # It ends before a first call's handler begins, because that must await its request.
-            self._announcing = asyncio.create_task(self._calls.announce())
-        return self._calls
+            self._announcing = asyncio.create_task(self._services.announce())
+        return self._services
 
     def service(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
         """Return the handler of a call. gRPC asks this for each one."""
-        return (self._calls or self.load_calls()).handler_of(details)
+        return (self._services or self.load_services()).handler_of(details)
 
     async def stop(self, grace_seconds: float) -> None:
         """Begin nothing new, let what is under way finish for so long, then break off the rest."""
@@ -81,8 +82,8 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         if server is None:
             return
         self._is_stopping = True
-        if self._calls is not None:
-            await self._calls.finish(grace_seconds)
+        if self._services is not None:
+            await self._services.finish(grace_seconds)
         # gRPC's own grace would also wait for health watchers, whose streams never end by
         # themselves; and two calls of its stop() at once crash the process (grpcio 1.85).
         await server.stop(FLUSH_SECONDS)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import datetime as dt
 import hmac
 from collections.abc import Mapping
+from functools import lru_cache
 
 from stator_core.errors import (
     ExpiredTokenException,
@@ -69,7 +70,7 @@ def verify(
         )
     access_key, date, signature = (_text(metadata[name]) for name in (ACCESS_KEY, DATE, SIGNATURE))
     token = _text(metadata.get(SESSION_TOKEN, ""))
-    _check_date(date, now)
+    check_age(date, _seconds_of(date), int(now))
     key = keys.find(access_key, token)
     if key is None or not hmac.compare_digest((key.session_token or "").encode(), token.encode()):
         raise UnrecognizedClientException("The security token included in the request is invalid.")
@@ -81,7 +82,8 @@ def verify(
     return key
 
 
-def _check_date(date: str, now: float) -> None:
+@lru_cache(maxsize=64)  # Parsing a date costs more than the rest of a verification.
+def _seconds_of(date: str) -> float:
     try:
         moment = dt.datetime.strptime(date, DATE_FORMAT).replace(tzinfo=dt.UTC)
     except ValueError as error:
@@ -89,7 +91,7 @@ def _check_date(date: str, now: float) -> None:
             f"Date must be in ISO-8601 'basic format'. Got '{date}'. "
             "See http://en.wikipedia.org/wiki/ISO_8601"
         ) from error
-    check_age(date, moment.timestamp(), int(now))
+    return moment.timestamp()
 
 
 def _text(value: str | bytes) -> str:

@@ -19,7 +19,6 @@ from typing import Final, Protocol, cast
 from stator_core.errors import ServiceUnavailable
 from stator_node.api.admission import Queue
 from stator_node.api.http.limits import (
-    LONG_READ_BYTES,
     PARSE_SLICE_BYTES,
     QUEUED_REQUEST_BYTES,
     STALLED_SECONDS,
@@ -31,9 +30,9 @@ from stator_node.api.http.response import (
     CONTINUE,
     JSON_TYPE,
     Answer,
-    error_body,
 )
 from stator_node.api.http.skimmer import Skimmer
+from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
 from stator_node.interfaces import CachePort

@@ -13,7 +13,8 @@ from ipaddress import ip_address
 from typing import Final
 
 from stator_core.errors import AccessDeniedException
-from stator_node.api.http.response import Answer, error_body
+from stator_node.api.http.response import Answer
+from stator_node.api.json_body import error_body
 from stator_node.web_pages import NOT_LISTED
 
 logger = logging.getLogger(__name__)

@@ -13,14 +13,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from stator_core import limits
+from stator_node.api.json_body import UNCOUNTED_BYTES_MAX
 
 # Bytes are parsed in slices of this size, so a pipelining client is stopped soon after its queue is
 # full. No slice is larger than a header block may be: `RequestParser.on_headers_complete` counts
 # only those that came in several.
 PARSE_SLICE_BYTES: Final = 16 * 1024
-
-# After a read of this size other connections come first. libuv would go on for up to 8 MB.
-LONG_READ_BYTES: Final = 192 * 1024
 
 # What a waiting request costs beside its body: its headers and the objects that hold them.
 QUEUED_REQUEST_BYTES: Final = 2_048
@@ -39,8 +37,8 @@ GZIP_MEMBERS_MAX: Final = 4_096
 
 # A body over this size, or a compressed one, is parsed only after its signature was verified, so
 # that unsigned requests cannot make us build large objects. DynamoDB parses first; the order shows
-# only in which of two errors such a request gets. A smaller body has too few tokens to be counted.
-VERIFY_FIRST_BODY_BYTES: Final = 256 * 1024
+# only in which of two errors such a request gets.
+VERIFY_FIRST_BODY_BYTES: Final = UNCOUNTED_BYTES_MAX
 
 _GOLDEN_RATIO: Final = (1 + 5**0.5) / 2
 
@@ -65,12 +63,6 @@ class HttpLimits(ServerLimits):
 
     # AWS: "Service, account, and table quotas". Also the bound on inflated bodies.
     body_bytes_max: int = limits.REQUEST_BYTES_MAX
-    # Strings, objects, lists and commas of a body: what it costs to parse and check. A legal item
-    # of the smallest values that are not empty has 820,000 (a list of `{"N":"0"}`: 2 bytes each of
-    # its 400 KB); 16 MB of empty strings would have seven million, and hold everybody for seconds.
-    body_tokens_max: int = 850_000
-    # The same where the request carries no items: keys, conditions, names.
-    body_without_items_tokens_max: int = 100_000
     # As DynamoDB answers: 400 for a header block or a request line over about 16 KB.
     header_bytes_max: int = PARSE_SLICE_BYTES
 
@@ -88,7 +80,6 @@ class HttpLimits(ServerLimits):
     def __post_init__(self) -> None:
         assert 0 < self.header_bytes_max <= self.body_bytes_max <= self.held_bytes_max
         assert self.header_bytes_max >= PARSE_SLICE_BYTES
-        assert self.body_tokens_max >= VERIFY_FIRST_BODY_BYTES
         assert self.connections_max > 0
         assert self.pipelined_requests_max > 0
         assert self.sweep_seconds > 0

@@ -17,7 +17,8 @@ import httptools
 
 from stator_core.errors import SerializationException
 from stator_node.api.http.limits import HttpLimits
-from stator_node.api.http.response import Answer, error_body
+from stator_node.api.http.response import Answer
+from stator_node.api.json_body import error_body
 from stator_node.api.long_body import LONG_BODY_BYTES, LongBody
 from stator_node.api.sigv4_claim import Body, Headers
 

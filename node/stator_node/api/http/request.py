@@ -11,19 +11,17 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-import orjson
-
 from stator_core.errors import (
     InternalServerError,
     RequestEntityTooLargeException,
     SerializationException,
     UnknownOperationException,
 )
-from stator_node.api.http import json_tokens
 from stator_node.api.http.codings import InflatedTooLarge, accepted_coding, inflate
 from stator_node.api.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
-from stator_node.api.http.response import JSON_TYPE, PLAIN_JSON_TYPE, TEXT_TYPE, Answer, error_body
+from stator_node.api.http.response import JSON_TYPE, PLAIN_JSON_TYPE, TEXT_TYPE, Answer
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
+from stator_node.api.json_body import dynamodb_operations, error_body, parse_json
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers, split_target
 from stator_node.interfaces import Caller
@@ -38,11 +36,6 @@ TARGET_PREFIX: Final = "DynamoDB_20120810."
 STREAMS_TARGET_PREFIX: Final = "DynamoDBStreams_20120810."
 # The one operation that answers by which name the client found this server.
 DESCRIBE_ENDPOINTS: Final = "DescribeEndpoints"
-# Whose bodies may hold many values; all others hold keys, conditions and names.
-CARRY_ITEMS: Final = frozenset({
-    "BatchWriteItem", "PutItem", "TransactWriteItems", "UpdateItem",
-    "BatchExecuteStatement", "ExecuteStatement", "ExecuteTransaction",
-})  # fmt: skip
 STREAMS_OPERATIONS: Final = frozenset(
     {"DescribeStream", "GetRecords", "GetShardIterator", "ListStreams"}
 )
@@ -93,8 +86,7 @@ class RequestReader:
         self._operation_of = {
             (STREAMS_TARGET_PREFIX if name in STREAMS_OPERATIONS else TARGET_PREFIX).encode()
             + name.encode(): name
-            for name in operations
-            if ":" not in name  # of another service
+            for name in dynamodb_operations(operations)
         }
 
     def read(
@@ -114,14 +106,7 @@ class RequestReader:
         if encoding is not None or len(body) > VERIFY_FIRST_BODY_BYTES:
             caller = self._verify(method, url, headers, body)
             body = self._decoded(body, encoding)
-            if len(body) > VERIFY_FIRST_BODY_BYTES:
-                self._check_tokens(headers, body)
-        document: Any = None
-        if body:
-            try:  # orjson refuses a `LongBody` itself. Such a body was verified above.
-                document = orjson.loads(body if caller is None else memoryview(body))
-            except orjson.JSONDecodeError:
-                raise SerializationException from None
+        document = parse_json(body, operation or "")
         if operation is None:
             raise UnknownOperationException
         if caller is None:
@@ -147,14 +132,6 @@ class RequestReader:
             # DynamoDB answers 500, though the fault is the client's.
             error = InternalServerError(f"The body's Content-Encoding cannot be read: {cause}")
             raise NotAnOperation(Answer(error.http_status, error_body(error))) from None
-
-    def _check_tokens(self, headers: Headers, body: Body) -> None:
-        """Refuse a body of too many values: building them all would stall everybody else."""
-        limits = self._limits
-        carries_items = self.operation_in(headers) in CARRY_ITEMS
-        tokens = limits.body_tokens_max if carries_items else limits.body_without_items_tokens_max
-        if not json_tokens.at_most(body, tokens):
-            raise RequestEntityTooLargeException
 
     def _other(self, method: bytes, url: bytes, headers: Headers, body: Body) -> Answer:
         if method == b"OPTIONS":

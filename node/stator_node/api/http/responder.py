@@ -22,7 +22,6 @@ from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (
     GZIP_ANSWER_BYTES_MIN,
     GZIP_IN_THREAD_BYTES,
-    LONG_READ_BYTES,
 )
 from stator_node.api.http.read_batch import ANSWER_BYTES_MAX, ReadBatch
 from stator_node.api.http.request import (
@@ -36,9 +35,9 @@ from stator_node.api.http.response import (
     OVERLOADED,
     Answer,
     Answers,
-    error_body,
     json_type,
 )
+from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
 from stator_node.interfaces import Executor, RefusalCallback

@@ -15,9 +15,7 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Final
 
-import orjson
-
-from stator_core.errors import DynamoDBError, ThrottlingException
+from stator_node.api.json_body import NOT_ADMITTED
 
 JSON_TYPE: Final = b"application/x-amz-json-1.0"
 PLAIN_JSON_TYPE: Final = b"application/json"
@@ -39,15 +37,7 @@ class Answer:
     request_id: bytes | None = None  # where the body names it too
 
 
-def error_body(error: DynamoDBError) -> bytes:
-    """Return the JSON of an error."""
-    return orjson.dumps(error.body())
-
-
-OVERLOADED: Final = Answer(
-    400,
-    error_body(ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")),
-)
+OVERLOADED: Final = Answer(400, NOT_ADMITTED)
 
 
 class Answers:

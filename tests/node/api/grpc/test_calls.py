@@ -16,6 +16,7 @@ from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc import signature as grpc_signature
+from stator_node.api.grpc.callers import Callers
 from stator_node.api.grpc.calls import DeadlinePassed, GrpcCalls
 from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.convert import JSON
@@ -110,7 +111,7 @@ def test_an_answer_that_comes_later_is_waited_for() -> None:
     async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         waiting = call(channel, "DescribeLimits")
         await until(lambda: table.asked)
-        assert endpoint.load_calls().requests_under_way == 1
+        assert endpoint.load_services().calls.requests_under_way == 1
         pending.resolve(b'{"TableMaxReadCapacityUnits": 40000}')
         assert (await waiting).table_max_read_capacity_units == 40_000
 
@@ -230,7 +231,9 @@ def test_with_access_keys_only_signed_calls_are_believed() -> None:
     table = SmallTable()
     key = AccessKey("AKID", "secret")
     clock = ManualClock()
-    endpoint = GrpcCalls(table, AccessKeys({"AKID": key}), clock, account="1", region="eu-north-1")
+    endpoint = GrpcCalls(
+        table, Callers(AccessKeys({"AKID": key}), clock, account="1", region="eu-north-1")
+    )
     operation = OPERATIONS["DescribeLimits"]
 
     async def answer(metadata: dict[str, Any]) -> bytes:
@@ -272,7 +275,7 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
     path.write_text("AKIAOTHER other\n")
     clock = ManualClock()
     table = SmallTable()
-    endpoint = GrpcCalls(table, AccessKeys.from_file(path), clock, account="1", region="r")
+    endpoint = GrpcCalls(table, Callers(AccessKeys.from_file(path), clock, account="1", region="r"))
     operation = OPERATIONS["DescribeLimits"]
     signed = dict(
         grpc_signature.sign(AccessKey("AKID", "secret"), operation.method, b"", clock.now())
@@ -291,7 +294,9 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
 
 def test_a_request_whose_deadline_passed_is_not_begun() -> None:
     table = SmallTable()
-    endpoint = GrpcCalls(table, AccessKeys.any_key(), ManualClock(), account="1", region="r")
+    endpoint = GrpcCalls(
+        table, Callers(AccessKeys.any_key(), ManualClock(), account="1", region="r")
+    )
     with pytest.raises(DeadlinePassed):
         asyncio.run(endpoint.answer(OPERATIONS["DescribeLimits"], b"", {}, 0.0))
     assert table.asked == []
@@ -304,7 +309,7 @@ def test_a_wait_ends_at_the_callers_deadline() -> None:
     async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         error = await refusal(call(channel, "DescribeLimits", timeout=0.05))
         assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-        await until(lambda: endpoint.load_calls().requests_under_way == 0)
+        await until(lambda: endpoint.load_services().calls.requests_under_way == 0)
 
     serve(table, scenario)
 

@@ -78,7 +78,7 @@ def test_metadata_over_the_limit_is_refused() -> None:
 
 def test_every_limit_is_told_to_grpc() -> None:
     options = dict(GrpcLimits(ping_seconds_min=1.5).options())
-    assert options["grpc.max_receive_message_length"] == 16 * 1_048_576
+    assert options["grpc.max_receive_message_length"] == 32 * 1_048_576
     assert options["grpc.http2.min_recv_ping_interval_without_data_ms"] == 1_500
     assert options["grpc.http2.max_ping_strikes"] == 2
     assert options["grpc.max_connection_idle_ms"] == 900_000

@@ -32,7 +32,7 @@ def test_health_says_serving_and_after_drain_not_serving() -> None:
         for service in ("", SERVICE):
             asked = health_pb2.HealthCheckRequest(service=service)
             assert (await stub.Check(asked)).status == Health.SERVING
-        await endpoint.load_calls().drain()
+        await endpoint.load_services().drain()
         for service in ("", SERVICE):
             asked = health_pb2.HealthCheckRequest(service=service)
             assert (await stub.Check(asked)).status == Health.NOT_SERVING

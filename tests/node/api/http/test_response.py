@@ -8,7 +8,8 @@ from dataclasses import replace
 import pytest
 
 from stator_core.errors import ConditionalCheckFailedException, SerializationException
-from stator_node.api.http.response import OVERLOADED, PLAIN_JSON_TYPE, Answer, Answers, error_body
+from stator_node.api.http.response import OVERLOADED, PLAIN_JSON_TYPE, Answer, Answers
+from stator_node.api.json_body import error_body
 
 
 @pytest.fixture

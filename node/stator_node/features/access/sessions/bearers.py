@@ -1,6 +1,6 @@
 """A gRPC call's bearer token, as the session that AssumeRoleWithWebIdentity would give for it.
 
-Asked by `api/grpc/calls.py`. Invariants: a token that came without TLS is not read; a verdict is
+Asked by `api/grpc/callers.py`. Invariants: a token that came without TLS is not read; a verdict is
 kept until the token's end or the account's change, and for an hour at most.
 """
 
@@ -50,7 +50,7 @@ class _Verdict:
 class Bearers:
     """Verifies bearer tokens and caches the results.
 
-    It implements `api/grpc/calls.py`'s `Bearers`.
+    It implements `api/grpc/callers.py`'s `Bearers`.
     """
 
     def __init__(self, directory: AccountCache, clock: Clock) -> None:

@@ -1,6 +1,6 @@
 """Counts the tokens of a JSON body from its bytes, before it is parsed.
 
-Called by `request.py` for large bodies. Parsing and checking cost by the value, not by the
+Called by `json_body.py` for large bodies. Parsing and checking cost by the value, not by the
 byte: 16 MB of empty strings are two million objects and would hold the event loop for seconds,
 while 16 MB in a few strings cost next to nothing. Nothing here runs in Python once per value.
 """

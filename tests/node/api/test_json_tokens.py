@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_node.api.http.json_tokens import at_most
+from stator_node.api.json_tokens import at_most
 
 TEXT = st.text(st.sampled_from('a{}[],:"\\ é'), max_size=8)
 DOCUMENTS = st.recursive(
