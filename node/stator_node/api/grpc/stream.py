@@ -78,6 +78,7 @@ class Gateway:
     ) -> None:
         self.executor = executor
         self.admission = admission
+        self.now = clock.now
         self.monotonic = clock.monotonic
         self.limits = limits
         self.sample = sample
@@ -145,10 +146,11 @@ class Stream:
         """Take the `Call` messages of a batch, and begin what can begin."""
         gateway = self._gateway
         now, arrived = gateway.monotonic(), SLOW_REQUESTS.now()
+        invoked_at = gateway.now()  # before the stream's age is checked, so it is never too late
         seconds_max = gateway.limits.wait_seconds_max
         for sent in calls:
             try:
-                call = self._checked(sent, signer)
+                call = self._checked(sent, signer, invoked_at)
             except DynamoDBError as error:
                 self.refuse([sent], error)
                 continue
@@ -212,7 +214,7 @@ class Stream:
             lane.waiting.clear()
         self.outbox.close()
 
-    def _checked(self, sent: Any, signer: Caller) -> Call:
+    def _checked(self, sent: Any, signer: Caller, invoked_at: float) -> Call:
         gateway = self._gateway
         number: int = sent.id
         operation: str = sent.operation
@@ -239,6 +241,7 @@ class Stream:
             signer.principal,
             Receipt(),
             is_resent=sent.is_resent,
+            invoked_at=invoked_at,
         )
         lane = stream_lanes.lane_of(operation, request)
         call = Call(number, operation, request, caller, self._lanes[lane])

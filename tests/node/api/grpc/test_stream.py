@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+from dataclasses import replace
 
 import orjson
 import pytest
@@ -97,7 +98,8 @@ async def test_each_call_has_its_own_invocation_trace_and_request_id():
     await world.send(traced, call_of(2, traceparent="malformed, so ignored as by HTTP"))
     first, second = (caller for _, _, caller in world.table.asked)
     assert (first.invocation, first.is_resent, first.trace) == ("a", True, TraceParent(1, 2))
-    assert (second, second.origin) == (SIGNER, SIGNER.origin)
+    assert second == replace(SIGNER, invoked_at=world.clock.now())
+    assert second.origin == SIGNER.origin
     second.receipt.request_id = b"AUDITED"
     for pending in world.pendings:
         pending.resolve(b"{}")
