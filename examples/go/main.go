@@ -1,23 +1,23 @@
-// A client of Stator's gRPC API: it creates a table, puts an item and reads it back.
-// Calls are signed with the key in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN,
-// or carry the service account token in the file of -token.
+// A client of Stator's gRPC API: it creates a table, puts an item, reads it back, and then has two
+// writes refused. Calls are signed with the key in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
+// AWS_SESSION_TOKEN, or carry the service account token in the file of -token.
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	pb "example.com/stator-client/statorv1"
+	pb "example.com/stator-client/stator/v1"
 )
 
 const table = "Greetings"
@@ -28,17 +28,18 @@ func main() {
 	var token Token
 	flag.StringVar(&token.File, "token", "", "send the token in this file instead of signing")
 	flag.StringVar(&token.Role, "role", "", "the token's role, if several trust it")
+	useStream := flag.Bool("stream", false, "send two calls on a stream instead")
 	flag.Parse()
-	if err := run(*address, *ca, token); err != nil {
-		if name := errorName(err); name != "" {
-			err = fmt.Errorf("%s: %s", name, status.Convert(err).Message())
+	if err := run(*address, *ca, token, *useStream); err != nil {
+		if detail := detailOf(err); detail != nil {
+			err = fmt.Errorf("%s: %s", detail.GetErrorType(), detail.GetMessage())
 		}
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(address, ca string, token Token) error {
+func run(address, ca string, token Token, useStream bool) error {
 	conn, err := connect(address, ca, token)
 	if err != nil {
 		return err
@@ -47,11 +48,17 @@ func run(address, ca string, token Token) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
+	if useStream {
+		return exchange(ctx, pb.NewCallStreamClient(conn))
+	}
 	client := pb.NewDynamoDBClient(conn)
 	if err := createTable(ctx, client); err != nil {
 		return err
 	}
-	return putAndGet(ctx, client)
+	if err := putAndGet(ctx, client); err != nil {
+		return err
+	}
+	return putAgain(ctx, client)
 }
 
 func connect(address, ca string, token Token) (*grpc.ClientConn, error) {
@@ -71,8 +78,8 @@ func connect(address, ca string, token Token) (*grpc.ClientConn, error) {
 		Secret:       os.Getenv("AWS_SECRET_ACCESS_KEY"),
 		SessionToken: os.Getenv("AWS_SESSION_TOKEN"),
 	}
-	return grpc.NewClient(address,
-		grpc.WithTransportCredentials(transport), grpc.WithUnaryInterceptor(key.Sign))
+	return grpc.NewClient(address, grpc.WithTransportCredentials(transport),
+		grpc.WithUnaryInterceptor(key.Sign), grpc.WithStreamInterceptor(key.SignStream))
 }
 
 // createTable creates the table unless it exists, and waits until it is active.
@@ -89,7 +96,7 @@ func createTable(ctx context.Context, client pb.DynamoDBClient) error {
 		}},
 		BillingMode: pb.BillingMode_BILLING_MODE_PAY_PER_REQUEST.Enum(),
 	})
-	if err != nil && errorName(err) != "ResourceInUseException" {
+	if err != nil && detailOf(err).GetErrorType() != pb.ErrorType_ERROR_TYPE_RESOURCE_IN_USE {
 		return err
 	}
 	for {
@@ -115,26 +122,77 @@ func putAndGet(ctx context.Context, client pb.DynamoDBClient) error {
 	}
 	answer, err := client.GetItem(ctx, &pb.GetItemRequest{
 		TableName:      proto.String(table),
-		Key:            &pb.AttributeMap{Attributes: map[string]*pb.AttributeValue{"Language": text("Go")}},
+		Key:            keyOf("Go"),
 		ConsistentRead: proto.Bool(true),
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Println(answer.GetItem().GetAttributes()["Greeting"].GetS())
+	fmt.Println(greetingOf(answer.GetItem()))
 	return nil
+}
+
+// putAgain puts the item only if it is new: first by itself, and then in a transaction.
+func putAgain(ctx context.Context, client pb.DynamoDBClient) error {
+	isNew := proto.String("attribute_not_exists(Greeting)")
+	oldItem := pb.ReturnValuesOnConditionCheckFailure_RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_ALL_OLD
+	_, err := client.PutItem(ctx, &pb.PutItemRequest{
+		TableName:                           proto.String(table),
+		Item:                                keyOf("Go"),
+		ConditionExpression:                 isNew,
+		ReturnValuesOnConditionCheckFailure: &oldItem,
+	})
+	if err := explain(err); err != nil {
+		return err
+	}
+	other := &pb.Put{TableName: proto.String(table), Item: keyOf("Latin")}
+	again := &pb.Put{
+		TableName:                           proto.String(table),
+		Item:                                keyOf("Go"),
+		ConditionExpression:                 isNew,
+		ReturnValuesOnConditionCheckFailure: &oldItem,
+	}
+	_, err = client.TransactWriteItems(ctx, &pb.TransactWriteItemsRequest{
+		TransactItems: []*pb.TransactWriteItem{{Put: other}, {Put: again}},
+	})
+	return explain(err)
+}
+
+// explain prints why a write was refused. It returns any other error.
+func explain(err error) error {
+	switch detail := detailOf(err); detail.GetErrorType() {
+	case pb.ErrorType_ERROR_TYPE_CONDITIONAL_CHECK_FAILED:
+		fmt.Printf("The condition failed on %q\n", greetingOf(detail.GetItem()))
+	case pb.ErrorType_ERROR_TYPE_TRANSACTION_CANCELED:
+		fmt.Println("The transaction was cancelled")
+		for _, reason := range detail.GetCancellationReasons() {
+			code := cmp.Or(reason.GetCode(), detail.GetCommonCancellationCode())
+			fmt.Printf("  %s %q\n", code, greetingOf(reason.GetItem()))
+		}
+	default:
+		return err
+	}
+	return nil
+}
+
+// detailOf returns DynamoDB's error, or nil if there is none, as when a connection fails.
+func detailOf(err error) *pb.DynamoDBErrorDetail {
+	for _, each := range status.Convert(err).Details() {
+		if detail, ok := each.(*pb.DynamoDBErrorDetail); ok {
+			return detail
+		}
+	}
+	return nil
+}
+
+func keyOf(language string) *pb.AttributeMap {
+	return &pb.AttributeMap{Attributes: map[string]*pb.AttributeValue{"Language": text(language)}}
+}
+
+func greetingOf(item *pb.AttributeMap) string {
+	return item.GetAttributes()["Greeting"].GetS()
 }
 
 func text(value string) *pb.AttributeValue {
 	return &pb.AttributeValue{Value: &pb.AttributeValue_S{S: value}}
-}
-
-// errorName returns DynamoDB's name of an error, or "" if it has none, as when a connection fails.
-func errorName(err error) string {
-	for _, detail := range status.Convert(err).Details() {
-		if info, ok := detail.(*errdetails.ErrorInfo); ok {
-			return info.GetReason()
-		}
-	}
-	return ""
 }

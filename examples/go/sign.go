@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+
+	pb "example.com/stator-client/stator/v1"
 )
 
 // AccessKey signs calls. Only a temporary key has a SessionToken.
@@ -25,22 +27,53 @@ func (key AccessKey) Sign(ctx context.Context, method string, request, reply any
 	if err != nil {
 		return err
 	}
-	date := time.Now().UTC().Format("20060102T150405Z")
+	date, signature := key.signature(method, body)
+	ctx = metadata.AppendToOutgoingContext(key.named(ctx),
+		"x-stator-date", date, "x-stator-signature", signature)
+	options = append([]grpc.CallOption{grpc.ForceCodec(signedBody(body))}, options...)
+	return invoke(ctx, method, request, reply, conn, options...)
+}
+
+// SignStream is a grpc.StreamClientInterceptor. It signs each batch of a CallStream.
+func (key AccessKey) SignStream(ctx context.Context, kind *grpc.StreamDesc, conn *grpc.ClientConn,
+	method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	stream, err := open(key.named(ctx), kind, conn, method, options...)
+	if err != nil {
+		return nil, err
+	}
+	return signingStream{stream, key, method}, nil
+}
+
+type signingStream struct {
+	grpc.ClientStream
+	key    AccessKey
+	method string
+}
+
+func (stream signingStream) SendMsg(message any) error {
+	if batch, ok := message.(*pb.SignedBatch); ok {
+		batch.Date, batch.Signature = stream.key.signature(stream.method, batch.Batch)
+	}
+	return stream.ClientStream.SendMsg(message)
+}
+
+// named adds the metadata that names the key.
+func (key AccessKey) named(ctx context.Context) context.Context {
+	ctx = metadata.AppendToOutgoingContext(ctx, "x-stator-access-key", key.ID)
+	if key.SessionToken != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "x-stator-session-token", key.SessionToken)
+	}
+	return ctx
+}
+
+func (key AccessKey) signature(method string, body []byte) (date, signature string) {
+	date = time.Now().UTC().Format("20060102T150405Z")
 	digest := sha256.Sum256(body)
 	mac := hmac.New(sha256.New, []byte(key.Secret))
 	mac.Write([]byte(strings.Join([]string{
 		"STATOR-HMAC-SHA256", method, date, key.ID, key.SessionToken, hex.EncodeToString(digest[:]),
 	}, "\n")))
-
-	ctx = metadata.AppendToOutgoingContext(ctx,
-		"x-stator-access-key", key.ID,
-		"x-stator-date", date,
-		"x-stator-signature", hex.EncodeToString(mac.Sum(nil)))
-	if key.SessionToken != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "x-stator-session-token", key.SessionToken)
-	}
-	options = append([]grpc.CallOption{grpc.ForceCodec(signedBody(body))}, options...)
-	return invoke(ctx, method, request, reply, conn, options...)
+	return date, hex.EncodeToString(mac.Sum(nil))
 }
 
 // signedBody is a codec that sends exactly the bytes that were signed. Serializing the request a

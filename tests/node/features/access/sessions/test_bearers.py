@@ -1,4 +1,4 @@
-"""A bearer token as a session; tests/examples/test_go_client.py shows one through the server."""
+"""A bearer token as a session; tests/examples/test_grpc_clients.py sends one to the server."""
 
 import asyncio
 
