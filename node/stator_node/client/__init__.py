@@ -14,6 +14,8 @@ retried only if doing it twice is the same as doing it once.
 
 from stator_node.api.grpc.contract import NotInContract
 from stator_node.client.client import Client
+from stator_node.client.credentials import Credentials
 from stator_node.client.retries import RetryPolicy
+from stator_node.client.sending import AsyncBase as AsyncBase
 
-__all__ = ["Client", "NotInContract", "RetryPolicy"]
+__all__ = ["Client", "Credentials", "NotInContract", "RetryPolicy"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import grpc
@@ -44,6 +45,46 @@ ADVICE_WITHOUT_TLS = {
         "from Client."
     ),
 }
+
+CHANNEL_OPTIONS = (
+    ("grpc.max_receive_message_length", -1),  # The gateway bounds its answers.
+    # Each client has a connection of its own, to the first of the shuffled addresses that answers.
+    ("grpc.use_local_subchannel_pool", 1),
+    (
+        "grpc.service_config",
+        json.dumps({"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": True}}]}),
+    ),
+    ("grpc.enable_retries", 0),
+)
+
+
+class Target:
+    """Where the gateways are, and whether they speak TLS."""
+
+    def __init__(self, address: str, tls: bool | grpc.ChannelCredentials) -> None:
+        if not isinstance(tls, bool | grpc.ChannelCredentials):
+            raise TypeError(
+                "tls must be True, False or the result of grpc.ssl_channel_credentials(), "
+                f"not {type(tls).__name__}"
+            )
+        self.address = address
+        self._tls = tls
+
+    def open_channel(self) -> grpc.Channel:
+        """Return a channel, which connects for its first stream."""
+        if self._tls is False:
+            return grpc.insecure_channel(self.address, CHANNEL_OPTIONS)
+        credentials = grpc.ssl_channel_credentials() if self._tls is True else self._tls
+        return grpc.secure_channel(self.address, credentials, CHANNEL_OPTIONS)
+
+    def explain(self, text: str) -> str:
+        """Return gRPC's text of a failure, after the advice for a wrong setting of TLS."""
+        if text.startswith(NOT_CONNECTED):
+            advices = ADVICE_WITHOUT_TLS if self._tls is False else ADVICE_WITH_TLS
+            for pattern, advice in advices.items():
+                if re.search(pattern, text):
+                    return f"{advice.format(target=self.address)} gRPC: {text}"
+        return text
 
 
 def open_channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Channel:

@@ -477,7 +477,7 @@ class Client:
                 return _deserialize(operation, answer, members)
             except DynamoDBError as error:
                 failures += 1
-                if failures >= self._retry.attempts_max or not may_repeat(
+                if failures >= (self._retry.attempts_max or 5) or not may_repeat(
                     error, operation, members
                 ):
                     raise

@@ -31,11 +31,12 @@ SELECT = re.compile(r"\s*select\b", re.IGNORECASE)
 class RetryPolicy:
     """Says how often and how soon a failed call is retried.
 
-    A call is sent at most `attempts_max` times. Each pause is a random part of a time that begins
-    at `first_seconds_max`, and doubles with each failure up to `seconds_max`.
+    A call is tried until its time is up, or at most `attempts_max` times. Each pause is a random
+    part of a time that begins at `first_seconds_max`, and doubles with each failure up to
+    `seconds_max`.
     """
 
-    attempts_max: int = 5
+    attempts_max: int | None = None
     first_seconds_max: float = 0.05
     seconds_max: float = 2.0
 
@@ -46,7 +47,8 @@ class RetryPolicy:
         return together.
         """
         assert failures >= 1
-        return chance * min(self.seconds_max, self.first_seconds_max * (1 << failures - 1))
+        doublings = min(failures - 1, 64)  # More would change nothing, until a float overflows.
+        return chance * min(self.seconds_max, self.first_seconds_max * (1 << doublings))
 
 
 def may_repeat(error: DynamoDBError, operation: Operation, members: Mapping[str, Any]) -> bool:

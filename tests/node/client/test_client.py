@@ -227,7 +227,7 @@ def test_nobody_there_is_service_unavailable() -> None:
             async with Client(address, tls=False, pause=pauses, chance=lambda: 0.0) as client:
                 with pytest.raises(errors.ServiceUnavailable):
                     await client.describe_limits()
-            assert len(pauses) == RetryPolicy().attempts_max - 1
+            assert len(pauses) == 4
 
     asyncio.run(run())
 
