@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 # For answers that have left our hands and not yet the machine, when the server stops.
 FLUSH_SECONDS = 0.2
+LEAVING_SECONDS = 3_600.0  # so long that gRPC's own grace is never the one that ends
 
 
 class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no types.
@@ -82,11 +83,20 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         if server is None:
             return
         self._is_stopping = True
-        if self._services is not None:
-            await self._services.finish(grace_seconds)
+        loop, services = asyncio.get_running_loop(), self._services
+        grace_ends = loop.time() + grace_seconds
+        if services is not None:
+            await services.finish(grace_seconds)
+        # This sends GOAWAY, so clients open their next streams elsewhere while the old ones end.
+        leaving = asyncio.create_task(server.stop(grace_seconds + LEAVING_SECONDS))
+        if services is not None:
+            await services.streams.finish(grace_ends - loop.time())
+        await asyncio.wait([leaving], timeout=FLUSH_SECONDS)
         # gRPC's own grace would also wait for health watchers, whose streams never end by
         # themselves; and two calls of its stop() at once crash the process (grpcio 1.85).
-        await server.stop(FLUSH_SECONDS)
+        leaving.cancel()
+        await asyncio.wait([leaving])
+        await server.stop(0)
 
     def _listen(self, server: grpc.aio.Server, address: str) -> int:
         try:

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 
 import grpc
@@ -93,10 +92,10 @@ class GrpcServices:
         self.streams.stop()
 
     async def finish(self, grace_seconds: float) -> None:
-        """Stop, and wait so long for what is under way."""
+        """Stop, and wait so long for the unary calls that are under way."""
         await self.drain()
         self.stop()
-        await asyncio.gather(self.calls.finish(grace_seconds), self.streams.finish(grace_seconds))
+        await self.calls.finish(grace_seconds)
 
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
         """Return the handler of a call, or None if there is no such method."""

@@ -47,6 +47,7 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 
 SLICE_SECONDS: Final = 0.004  # A stream begins calls for so long, and then others have a turn.
 CALL_BYTES: Final = 1_024  # what a call holds beside its request
+OWN_BYTES: Final = 512 * 1_024  # of requests, which a stream may hold whatever the others do
 
 TOO_LATE: Final = error_body(
     ServiceUnavailable("The call's time was up before it could begin. Nothing was done: try again.")
@@ -58,6 +59,7 @@ NO_ANSWER: Final = error_body(
     InternalServerError("No answer in time; a write may have happened or may yet")
 )
 FAILED: Final = error_body(InternalServerError("Internal server error"))
+NO_MEMORY: Final = "This server holds too many requests and answers. Nothing was done: try again."
 REPEATED_ID: Final = "An unanswered call of this stream has the same id: give each call its own"
 LONG_INVOCATION: Final = f"invocation_id is too long: use at most {CHARACTERS_MAX} characters"
 
@@ -222,6 +224,8 @@ class Stream:
         invocation: str = sent.invocation_id
         if len(request) > gateway.limits.request_bytes_max:
             raise RequestEntityTooLargeException
+        if gateway.budget.is_spent() and self._request_bytes + len(request) > OWN_BYTES:
+            raise ServiceUnavailable(NO_MEMORY)
         if operation not in gateway.operations:
             raise UnknownOperationException
         if number in self._open:

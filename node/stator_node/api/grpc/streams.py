@@ -185,11 +185,12 @@ class Exchange:
     def _next_message(self) -> bytes:
         self._must_send = False
         self._writing_since = now = self._gateway.monotonic()
+        self._stream.go_on_soon()  # These answers have made room in their lanes.
+        message = self._stream.outbox.take_message()
         if now >= self._ending_at and not self._has_asked_to_end:
             self._has_asked_to_end = True
-            return self._stream.outbox.take_message() + IS_ENDING
-        self._stream.go_on_soon()
-        return self._stream.outbox.take_message()
+            return message + IS_ENDING
+        return message
 
     def _send_now(self) -> None:
         self._must_send = True
@@ -223,9 +224,9 @@ class Exchange:
         if self._writing_since is None:
             return False
         limits, unread_seconds = self._gateway.limits, now - self._writing_since
-        if self._gateway.budget.has_room_to_reserve():
-            return unread_seconds > limits.unread_seconds_max
-        return unread_seconds > limits.stalled_seconds_max
+        if self._gateway.budget.is_spent():
+            return unread_seconds > limits.stalled_seconds_max
+        return unread_seconds > limits.unread_seconds_max
 
     def _set_timer(self) -> None:
         self._timer.cancel()

@@ -176,7 +176,8 @@ async def test_streams_are_bounded_together_and_a_new_one_is_served_meanwhile():
     world.table.later.clear()
     assert world.stream.has_room_for_calls()
     await world.send(call_of(1, "GetItem", {"Key": {"pk": {"S": "a"}}}))
-    assert world.errors() == [(1, "")]
+    await world.send(call_of(2, "PutItem", {"x": "y" * MB}))
+    assert world.errors() == [(1, ""), (2, "ServiceUnavailable")]
     for stream in streams:
         stream.close()
     assert (world.gateway.budget.held_bytes, world.gateway.budget.reserved_bytes) == (0, 0)

@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+import time
+from dataclasses import replace
 
 import grpc
 import orjson
+import pytest
 
 from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.generated.stator.v1 import stream_pb2
+from stator_node.api.grpc.limits import GrpcLimits
+from stator_node.memory import ManualClock
 from stator_node.pending import Pending
-from support.api.call_stream import RawStream, call_of, error_of
+from support.api.call_stream import RawStream, call_of, error_of, signed_batch
 from support.api.grpc_calls import serve, until
-from support.api.small_table import TABLE, SmallTable
+from support.api.small_table import TABLE, SmallTable, running_endpoint
 
 KEY = AccessKey("AKID", "secret", "token")
+HASTY = GrpcLimits(heartbeat_seconds=0.02)
+MB = 1_048_576
 Code = grpc.StatusCode
 
 
@@ -75,3 +82,173 @@ def test_a_stop_asks_for_the_end_and_answers_the_calls_that_were_on_their_way():
         await asyncio.wait_for(stopping, 5)
 
     serve(table, scenario)
+
+
+def test_a_stopping_server_sends_its_clients_elsewhere_while_their_streams_end():
+    table, (pending,) = table_with_pending()
+
+    async def scenario(endpoint, channel):
+        stream = RawStream(channel)
+        await stream.send(call_of(1))
+        await until(lambda: table.asked)
+        stopping = asyncio.ensure_future(endpoint.stop(30))
+        await asyncio.wait_for(channel.wait_for_state_change(grpc.ChannelConnectivity.READY), 5)
+        pending.resolve(b"{}")
+        await stream.call.done_writing()
+        assert await stream.rest() == ([stream_pb2.Answer(id=1, body=b"{}")], Code.OK)
+        await stopping
+
+    serve(table, scenario)
+
+
+def test_a_stop_does_not_wait_for_an_idle_client_that_ignores_it():
+    async def scenario(endpoint, channel):
+        stream = RawStream(channel)
+        await stream.call.read()
+        await asyncio.wait_for(endpoint.stop(30), 5)
+        assert await stream.rest() == ([], Code.UNAVAILABLE)
+
+    serve(SmallTable(), scenario, limits=replace(HASTY, stream_stop_seconds=0.02))
+
+
+def test_an_idle_stream_has_a_heartbeat_is_asked_to_end_and_then_ends():
+    clock = ManualClock()
+
+    async def run():
+        async with (
+            running_endpoint(SmallTable(), limits=HASTY, clock=clock) as (_, address),
+            grpc.aio.insecure_channel(address) as channel,
+        ):
+            stream = RawStream(channel)
+            await stream.call.read()
+            clock.advance(39)
+            assert await stream.call.read() == stream_pb2.AnswerBatch()
+            clock.advance(1)
+            assert await stream.call.read() == stream_pb2.AnswerBatch(is_ending=True)
+            clock.advance(20)
+            assert await stream.rest() == ([], Code.UNAVAILABLE)
+
+    asyncio.run(run())
+
+
+def test_a_server_that_was_frozen_begins_nothing_from_its_old_streams():
+    table, clock = SmallTable(), ManualClock()
+
+    async def run():
+        limits = GrpcLimits(heartbeat_seconds=30)
+        async with (
+            running_endpoint(table, limits=limits, clock=clock) as (_, address),
+            grpc.aio.insecure_channel(address) as channel,
+        ):
+            stream = RawStream(channel)
+            await stream.call.read()
+            clock.advance(60)
+            assert error_of((await stream.ask(call_of(1)))[0]) == "ServiceUnavailable"
+            assert stream.messages[0].is_ending
+
+    asyncio.run(run())
+    assert table.asked == []
+
+
+def test_each_batch_is_authenticated_anew_and_a_refused_one_fails_alone():
+    table, known = SmallTable(), {"AKID": KEY}
+
+    async def errors_of(stream, message):
+        await stream.call.write(message)
+        return {error_of(answer) for answer in await stream.answers(2)}
+
+    async def scenario(_, channel):
+        stream, calls = RawStream(channel, KEY), [call_of(1), call_of(2)]
+        forged = signed_batch(calls, replace(KEY, secret_access_key="guess"))
+        assert await errors_of(stream, forged) == {"InvalidSignatureException"}
+        assert await errors_of(stream, signed_batch(calls)) == {"IncompleteSignatureException"}
+        stale = signed_batch(calls, KEY, time.time() - 1_000)
+        assert await errors_of(stream, stale) == {"InvalidSignatureException"}
+        assert await errors_of(stream, signed_batch(calls, KEY)) == {None}
+        known["AKID"] = replace(KEY, expiration=1.0)
+        assert await errors_of(stream, signed_batch(calls, KEY)) == {"ExpiredTokenException"}
+        del known["AKID"]
+        assert await errors_of(stream, signed_batch(calls, KEY)) == {"UnrecognizedClientException"}
+        missing = {"MissingAuthenticationTokenException"}
+        assert await errors_of(RawStream(channel), signed_batch(calls)) == missing
+
+    serve(table, scenario, AccessKeys(known))
+    assert [caller.origin.address for _, _, caller in table.asked] == ["127.0.0.1"] * 2
+
+
+def test_a_message_that_is_no_batch_ends_the_stream_after_its_open_calls():
+    table, (pending,) = table_with_pending()
+
+    async def scenario(_, channel):
+        stream = RawStream(channel)
+        await stream.send(call_of(1))
+        await stream.call.write(b"\xff")
+        await RawStream(channel).ask(call_of(2))
+        pending.resolve(b"{}")
+        assert await stream.rest() == ([stream_pb2.Answer(id=1, body=b"{}")], Code.INVALID_ARGUMENT)
+
+    serve(table, scenario)
+
+
+def test_a_call_of_over_sixteen_megabytes_fails_alone():
+    async def scenario(_, channel):
+        calls = call_of(1, "PutItem", bytes(16 * MB + 1)), call_of(2)
+        answers = await RawStream(channel).ask(*calls)
+        assert [*map(error_of, answers)] == ["RequestEntityTooLargeException", None]
+
+    serve(SmallTable(), scenario)
+
+
+def table_of_large_pages():
+    table = SmallTable()
+    table.items["a"] = {"pk": {"S": "a" * MB}}
+    return table
+
+
+def test_a_client_that_reads_late_gets_every_answer():
+    table = table_of_large_pages()
+
+    async def scenario(endpoint, channel):
+        stream, budget = RawStream(channel), endpoint.load_services().streams.gateway.budget
+        await stream.send(*[call_of(n, "Scan") for n in range(100)])
+        await until(lambda: budget.held_bytes > 2 * MB)
+        await RawStream(channel).ask(call_of(1))
+        assert budget.held_bytes < 5 * MB
+        assert sorted(answer.id for answer in await stream.answers(100)) == [*range(100)]
+
+    serve(table, scenario)
+
+
+@pytest.mark.parametrize(
+    "limits", [{"unread_seconds_max": 0.1}, {"stalled_seconds_max": 0.1, "held_bytes_max": MB}]
+)
+def test_a_client_that_does_not_read_loses_its_stream(limits):
+    table = table_of_large_pages()
+
+    async def scenario(endpoint, channel):
+        stream, streams = RawStream(channel), endpoint.load_services().streams
+        await stream.send(*[call_of(n, "Scan") for n in range(200)])
+        await until(lambda: table.asked)
+        (exchange,) = streams.open
+        await until(exchange._stream.is_idle)
+        assert streams.gateway.budget.held_bytes < 2 * MB
+        answers, code = await stream.rest()
+        assert len(answers) < 200 and code == Code.RESOURCE_EXHAUSTED
+
+    serve(table, scenario, limits=replace(HASTY, **limits))
+
+
+def test_a_cancelled_stream_leaves_nothing_behind(caplog):
+    table, (pending,) = table_with_pending()
+
+    async def scenario(endpoint, channel):
+        stream, streams = RawStream(channel), endpoint.load_services().streams
+        await stream.send(call_of(1, "Scan"), call_of(2, "Scan"))
+        await until(lambda: table.asked)
+        stream.call.cancel()
+        await until(lambda: not streams.open)
+        pending.resolve(b"{}")
+        assert (streams.gateway.budget.held_bytes, streams.gateway.budget.reserved_bytes) == (0, 0)
+
+    serve(table, scenario, limits=GrpcLimits(lane_bytes_max=MB))
+    assert (len(table.asked), caplog.text) == (1, "")
