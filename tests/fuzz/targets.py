@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import dax, links, policies, seeds, statements, vectors
+from fuzz import batches, dax, links, policies, seeds, statements, vectors
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, InMemoryServer, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -362,6 +362,8 @@ TARGETS: dict[str, Target] = {
         requests,
         message,
         members,
+        batches.signed_batch,
+        batches.call_batch,
         stored_item,
         links.packed_frames,
         dax.dax_frames,
@@ -433,6 +435,8 @@ SEEDS: dict[str, list[bytes]] = {
     "requests": [orjson.dumps(sequence) for sequence in seeds.SEQUENCES],
     "message": [_message(operation, body) for operation, body in _ALL],
     "members": [_choice(operation) + orjson.dumps(body) for operation, body in _ALL],
+    "signed_batch": batches.SIGNED,
+    "call_batch": batches.BATCHES,
     "stored_item": [b"\0" * 40],
     "dax_frames": [b"\0" + each for each in dax.REQUESTS],
     "packed_frames": links.SEEDS,
