@@ -13,6 +13,7 @@ import pytest
 from docs.pages import ROOT, options_in_help, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
+from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.http.limits import HttpLimits
 from stator_node.cli import commands as cli
 from stator_node.cli.kubectl import command_line
@@ -131,6 +132,13 @@ def test_the_limits_of_the_http_server_are_on_the_page() -> None:
     page = rows("limits.md", "limit of the HTTP server")
 
     assert {name: number(cells[0]) for name, cells in page.items()} == asdict(HttpLimits())
+
+
+def test_the_limits_of_grpcs_streams_on_the_page_are_the_servers() -> None:
+    page = rows("limits.md", "limit of gRPC's streams")
+    stated = {name: number(cells[0]) for name, cells in page.items()}
+
+    assert stated and stated.items() <= asdict(GrpcLimits()).items()
 
 
 def all_errors() -> dict[str, Any]:
