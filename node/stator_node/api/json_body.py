@@ -34,9 +34,9 @@ CARRY_ITEMS: Final = frozenset({
 })  # fmt: skip
 
 
-def dynamodb_operations(operations: Iterable[str]) -> frozenset[str]:
+def dynamodb_operations(operations: Iterable[str]) -> set[str]:
     """Return an executor's operations without those of other services, which have a colon."""
-    return frozenset(name for name in operations if ":" not in name)
+    return {name for name in operations if ":" not in name}
 
 
 def parse_json(body: bytes | bytearray, operation: str) -> Any:
