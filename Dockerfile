@@ -39,6 +39,7 @@ COPY compiling compiling
 COPY core core
 COPY node node
 COPY operator operator
+COPY proto proto
 # The lock also fixes the versions of hatchling and mypyc. pip reads the second variable from 25.3 on.
 RUN HATCH_BUILD_HOOKS_ENABLE=$COMPILED PIP_CONSTRAINT=/requirements.lock PIP_BUILD_CONSTRAINT=/requirements.lock \
     python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps --root /project . \

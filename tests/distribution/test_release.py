@@ -60,6 +60,16 @@ def test_a_wheel_serves_three_zones(dist, build, tmp_path):
         assert server.stop() == 0
     with zipfile.ZipFile(wheel) as archive:
         assert len([each for each in archive.namelist() if each.endswith("/py.typed")]) == 3
+    assert_has_the_contract(programs / "python", tmp_path)
+
+
+def assert_has_the_contract(python, folder):
+    """It is where docs/develop/grpc.md looks for it."""
+    line = re.search(r"python -c '(.*/proto.*)'", (ROOT / "docs/develop/grpc.md").read_text())[1]
+    found = Path(subprocess.check_output([python, "-I", "-c", line], cwd=folder, text=True).strip())
+
+    for name in ("stator/v1/data.proto", "stator/v1/stream.proto"):
+        assert (found / name).read_text() == (ROOT / "proto" / name).read_text()
 
 
 def test_the_checksums_are_of_all_files(dist):
