@@ -56,9 +56,9 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-real-size test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
+.PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-real-size test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache conformance-client guides faults \
 	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs search simulate differential fuzz mutate \
-	soak bench docs release lock format screenshot profile proto crds version clean
+	soak bench docs release lock format screenshot profile proto client client-shapes crds version clean
 
 help: ## list the usual targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -142,6 +142,9 @@ conformance-zones: setup $(SERVERS) # the same against three zones (SERVERS=comp
 conformance-cache: setup $(SERVERS) # the same through the cache
 	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests/conformance --cached
 
+conformance-client: setup $(SERVERS) # boto3's calls of the same, sent by the Python client (ZONES=3)
+	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests/conformance --through-client --zones $(ZONES)
+
 guides: setup # the commands and snippets of DynamoDB guides, through the AWS CLI and boto3
 	$(PYTEST) $(PARALLEL) tests/guides
 
@@ -197,7 +200,12 @@ proto: setup # regenerate the gRPC code from proto/
 		--python_out=node/stator_node/api/generated \
 		--pyi_out=node/stator_node/api/generated \
 		proto/stator/v1/data.proto proto/stator/v1/stream.proto proto/stator/kms/plugin.proto
-	$(BIN)/python proto/write_client_types.py node/stator_node/client/types.py
+
+client: setup # write the Python client's types and methods again, from its shapes and proto/client/words.toml
+	$(BIN)/python proto/client/write_client.py node/stator_node/client
+
+client-shapes: setup # take the shapes of requests and answers from the installed botocore; then `make client`
+	$(BIN)/python proto/client/write_shapes.py node/stator_node/client/generated/shapes.py
 
 crds: setup # write crds/ and the chart's rules again from operator/stator_operator
 	$(BIN)/python -m stator_operator.install.write_crds crds charts/stator

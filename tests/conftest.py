@@ -62,6 +62,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
     parser.addoption("--zones", choices=("1", "3"), default="1", help="of the server of our own")
     parser.addoption("--cached", action="store_true", help="ask it at its cache's HTTP port")
+    parser.addoption("--through-client", action="store_true", help="send by the Python client")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:

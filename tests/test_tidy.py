@@ -26,7 +26,8 @@ from stator_operator.resources import custom_resources
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
 SOURCES = (*PRODUCT, "tests", "benchmarks", "compiling", "proto")
-GENERATED = ("node/stator_node/api/generated/", "node/stator_node/client/types.py")
+GENERATED = ("node/stator_node/api/generated/", "node/stator_node/client/generated/")
+GENERATED += ("node/stator_node/client/types.py",)
 # The only files that are no text. tests/released/test_folders.py looks into the archives.
 PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz|docs/console/items\.png")
 

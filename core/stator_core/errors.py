@@ -8,11 +8,30 @@ others `message`.
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import Any, ClassVar, NotRequired, TypedDict
 
 SERVICE_PREFIX = "com.amazonaws.dynamodb.v20120810#"
 CORAL_SERVICE_PREFIX = "com.amazon.coral.service#"
 CORAL_VALIDATE_PREFIX = "com.amazon.coral.validate#"
+
+
+class CancellationReason(TypedDict):
+    """What became of one action of a cancelled transaction."""
+
+    Code: str
+    """Such as "ConditionalCheckFailed" or "TransactionConflict". "None" if it had no fault."""
+    Message: NotRequired[str]
+    Item: NotRequired[dict[str, Any]]
+    """The old item, if the action asked for it by `ReturnValuesOnConditionCheckFailure`."""
+
+
+class ThrottlingReason(TypedDict):
+    """A limit that a request has met."""
+
+    reason: str
+    """Such as "TableWriteProvisionedThroughputExceeded"."""
+    resource: str
+    """The ARN of the table or index."""
 
 
 class DynamoDBError(Exception):
@@ -113,7 +132,12 @@ class LimitExceededException(DynamoDBError):
 
 
 class ConditionalCheckFailedException(DynamoDBError):
-    """The condition was false. Carries `Item` when the caller asked for the old item."""
+    """The condition was false."""
+
+    @property
+    def item(self) -> dict[str, Any] | None:
+        """The old item, if there is one and the caller asked for it."""
+        return self.members.get("Item")
 
 
 class DuplicateItemException(DynamoDBError):
@@ -121,9 +145,14 @@ class DuplicateItemException(DynamoDBError):
 
 
 class TransactionCanceledException(DynamoDBError):
-    """Nothing was written. Carries `CancellationReasons`, one for each action."""
+    """Nothing was written."""
 
     message_member = "Message"
+
+    @property
+    def cancellation_reasons(self) -> list[CancellationReason]:
+        """One for each action, in the order of the request."""
+        return list(self.members.get("CancellationReasons", ()))
 
 
 class TransactionConflictException(DynamoDBError):
@@ -142,15 +171,24 @@ class IdempotentParameterMismatchException(DynamoDBError):
     message_member = "Message"
 
 
-class ProvisionedThroughputExceededException(DynamoDBError):
+class _WithThrottlingReasons:
+    members: dict[str, Any]
+
+    @property
+    def throttling_reasons(self) -> list[ThrottlingReason]:
+        """The limits that the request has met, as the Python client got them."""
+        return list(self.members.get("ThrottlingReasons", ()))
+
+
+class ProvisionedThroughputExceededException(DynamoDBError, _WithThrottlingReasons):
     pass
 
 
-class ThrottlingException(DynamoDBError):
+class ThrottlingException(DynamoDBError, _WithThrottlingReasons):
     pass
 
 
-class RequestLimitExceeded(DynamoDBError):
+class RequestLimitExceeded(DynamoDBError, _WithThrottlingReasons):
     pass
 
 

@@ -182,7 +182,7 @@ def _chart(tree):
 
 
 def _contract():
-    importlib.import_module("stator_node.client")  # which loads it
+    importlib.import_module("stator_node.api.generated.stator.v1.data_pb2")
     file = descriptor_pool.Default().FindFileByName("stator/v1/data.proto")
     for service in file.services_by_name.values():
         for call in service.methods:

@@ -1,4 +1,4 @@
-"""Opens the client's gRPC channel, and turns its failures into exceptions that name the cause."""
+"""Opens the client's gRPC channel, and names the cause if it cannot connect."""
 
 from __future__ import annotations
 
@@ -6,17 +6,6 @@ import json
 import re
 
 import grpc
-import grpc.aio
-
-from stator_core import errors
-from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, REQUEST_BYTES_MAX
-from stator_core.model.sizes import JSON_BYTES_PER_BYTE_MAX
-from stator_node.api.grpc import errors as grpc_errors
-
-# BatchGetItem answers with up to 16 MB of items, whose protobuf is no longer than their JSON.
-ANSWER_BYTES_MAX = JSON_BYTES_PER_BYTE_MAX * BATCH_GET_ANSWER_BYTES_MAX
-
-RECONNECT_MILLISECONDS_MAX = 1_000
 
 # gRPC has only a text to tell why it could not connect. The first pattern that matches counts.
 NOT_CONNECTED = "failed to connect to all addresses"
@@ -85,44 +74,3 @@ class Target:
                 if re.search(pattern, text):
                     return f"{advice.format(target=self.address)} gRPC: {text}"
         return text
-
-
-def open_channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Channel:
-    """Return a channel, which connects at its first call."""
-    if not isinstance(tls, bool | grpc.ChannelCredentials):
-        raise TypeError(
-            "tls must be True, False or the result of grpc.ssl_channel_credentials(), "
-            f"not {type(tls).__name__}"
-        )
-    # Error details travel as headers and may hold an item; see grpc_errors.pack.
-    header_bytes = 2 * grpc_errors.DETAIL_BYTES_CEILING
-    options = (
-        ("grpc.max_send_message_length", REQUEST_BYTES_MAX),
-        ("grpc.max_receive_message_length", ANSWER_BYTES_MAX),
-        ("grpc.max_metadata_size", header_bytes),
-        ("grpc.absolute_max_metadata_size", header_bytes),
-        # A peer that vanished without a word is noticed while a call waits for it.
-        ("grpc.keepalive_time_ms", 30_000),
-        ("grpc.keepalive_timeout_ms", 10_000),
-        # gRPC's own pauses between two tries to connect grow to two minutes: a server that was down
-        # for one would stay unavailable for its clients long after it has come back.
-        ("grpc.max_reconnect_backoff_ms", RECONNECT_MILLISECONDS_MAX),
-    )
-    if tls is False:
-        return grpc.aio.insecure_channel(target, options=options)
-    credentials = grpc.ssl_channel_credentials() if tls is True else tls
-    return grpc.aio.secure_channel(target, credentials, options=options)
-
-
-def exception_of(error: grpc.aio.AioRpcError, target: str, *, has_tls: bool) -> Exception:
-    """Return what the client raises for a call that failed."""
-    text = error.details() or ""
-    if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-        return TimeoutError(text or "no answer in time; a write may have happened")
-    if error.code() is grpc.StatusCode.UNAVAILABLE and text.startswith(NOT_CONNECTED):
-        for pattern, advice in (ADVICE_WITH_TLS if has_tls else ADVICE_WITHOUT_TLS).items():
-            if re.search(pattern, text):
-                return errors.ServiceUnavailable(f"{advice.format(target=target)} gRPC: {text}")
-    trailing = error.trailing_metadata() or ()
-    details = next((value for key, value in trailing if key == grpc_errors.STATUS_DETAILS), None)
-    return grpc_errors.unpack(error.code(), text, details)

@@ -1,6 +1,6 @@
 """Both APIs give the same answers: DynamoDB's JSON over HTTP, and its typed twin over gRPC.
 
-The same requests go through boto3 and through this project's own client; answers and errors are
+The same requests go through boto3 and through unary calls; answers and errors are
 equal. Legacy parameters are not in the gRPC contract. Ours only: no other server
 has it, so these tests start a server of their own.
 """
@@ -453,9 +453,9 @@ def test_statements_are_answered_alike(endpoints):
     assert (failed["Code"], [failed["Item"]]) == ("ConditionalCheckFailed", answers[-1]["Items"])
 
 
-def test_the_client_reads_every_page_of_a_statement(endpoints):
+def test_a_token_leads_to_every_page_of_a_statement(endpoints):
     select = f"SELECT sk FROM {NAME} WHERE pk = 'p'"
-    pages = endpoints.run(endpoints.statement_pages(Statement=select, Limit=2))
+    pages = endpoints.statement_pages(Statement=select, Limit=2)
 
     assert ["".join(each["sk"]["N"] for each in page["Items"]) for page in pages] == [
         "01",

@@ -1,59 +1,36 @@
-"""The asynchronous client: DynamoDB's dicts and exceptions, repetitions that are safe."""
+"""The asynchronous client: DynamoDB's dicts and exceptions."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
 import re
-import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
 
 from stator_core import errors
-from stator_core.errors import DynamoDBError
-from stator_node.api.access_keys import AccessKey, AccessKeys
-from stator_node.api.grpc.contract import OPERATIONS
-from stator_node.api.grpc.limits import GrpcLimits
-from stator_node.client import Client, NotInContract, RetryPolicy
+from stator_node.client import BlockingClient, Client, NotInContract
+from stator_node.client.generated.shapes import OPERATIONS
 from stator_node.pending import Pending
 from support.api.small_table import TABLE, SmallTable, running_endpoint
-from support.blackbox import free_port
 
 Scenario = Callable[[Client], Awaitable[None]]
 ITEM = {"pk": {"S": "a"}, "data": {"B": b"\x00\xff"}, "sizes": {"NS": ["1", "2"]}, "m": {"M": {}}}
 
 
-class Pauses(list[float]):
-    """Stands in for asyncio.sleep: writes the pauses down and takes none."""
-
-    async def __call__(self, seconds: float) -> None:
-        self.append(seconds)
-
-
-def serve(
-    table: SmallTable,
-    scenario: Scenario,
-    *,
-    access_keys: AccessKeys | None = None,
-    limits: GrpcLimits | None = None,
-    **options: Any,
-) -> Pauses:
-    """Run the scenario with a client of a server of its own; gives the pauses it made."""
-    pauses = Pauses()
+def serve(table: SmallTable, scenario: Scenario) -> None:
+    """Run the scenario with a client of a server of its own."""
 
     async def run() -> None:
-        async with running_endpoint(table, access_keys, limits, deduplicate_retries=True) as (
-            _,
-            address,
+        async with (
+            running_endpoint(table) as (_, address),
+            Client(address, tls=False, chance=lambda: 0.0) as client,
         ):
-            made = {"tls": False, "chance": lambda: 1.0, "pause": pauses} | options
-            async with Client(address, **made) as client:
-                await scenario(client)
+            await scenario(client)
 
     asyncio.run(run())
-    return pauses
 
 
 def put(client: Client, key: str, **members: Any) -> Awaitable[dict[str, Any]]:
@@ -86,6 +63,7 @@ def test_an_absent_item_is_not_an_empty_one() -> None:
 
 def test_every_operation_has_a_method_of_its_name() -> None:
     table = SmallTable()
+    table.operations = frozenset(OPERATIONS)
     answer: Pending[bytes] = Pending()
     answer.resolve(b"{}")
     table.later.extend([answer] * len(OPERATIONS))
@@ -97,13 +75,14 @@ def test_every_operation_has_a_method_of_its_name() -> None:
             await method()
 
     serve(table, scenario)
+    assert len(OPERATIONS) == 66
     assert [name for name, _, _ in table.asked] == list(OPERATIONS)
 
 
-def test_every_public_method_has_a_docstring() -> None:
-    public = [name for name in vars(Client) if not name.startswith("_")]
+def test_both_clients_have_the_same_methods_with_docstrings() -> None:
+    public = [name for name in dir(Client) if not name.startswith("_")]
 
-    assert len(public) > len(OPERATIONS)
+    assert public == [name for name in dir(BlockingClient) if not name.startswith("_")]
     assert [name for name in public if not getattr(Client, name).__doc__] == []
 
 
@@ -157,7 +136,7 @@ def test_an_error_is_the_exception_that_the_core_raised() -> None:
     "old",
     [
         {"pk": {"S": "x" * 400_000}},
-        {"l": {"L": [{"M": {"a": {"NULL": True}}}] * 80_000}},  # protobuf's tags outweigh it
+        {"l": {"L": [{"M": {"a": {"NULL": True}}}] * 80_000}},
     ],
     ids=["one value", "many values"],
 )
@@ -173,19 +152,15 @@ def test_the_largest_item_of_a_failed_condition_arrives(old: dict[str, Any]) -> 
     serve(table, scenario)
 
 
-@pytest.mark.parametrize("count, arrived", [(10, 10), (100, 20)])
-def test_the_items_of_a_cancellation_arrive_up_to_eight_megabytes(count, arrived) -> None:
+def test_all_items_of_a_cancellation_arrive() -> None:
     table = SmallTable()
-    bare = {"Code": "ConditionalCheckFailed"}
-    whole = bare | {"Item": {"pk": {"S": "x" * 409_598}}}
-    table.errors.append(errors.TransactionCanceledException(CancellationReasons=[whole] * count))
+    reasons = [{"Code": "ConditionalCheckFailed", "Item": {"pk": {"S": "x" * 409_598}}}] * 30
+    table.errors.append(errors.TransactionCanceledException(CancellationReasons=reasons))
 
     async def scenario(client: Client) -> None:
         with pytest.raises(errors.TransactionCanceledException) as failed:
             await client.transact_write_items()
-        members = failed.value.members
-        assert members["CancellationReasons"] == [whole] * arrived + [bare] * (count - arrived)
-        assert ("ItemsOmitted" in members) == (arrived < count)
+        assert failed.value.cancellation_reasons == reasons
 
     serve(table, scenario)
 
@@ -194,8 +169,8 @@ def test_what_the_contract_cannot_say_is_refused_before_it_is_sent() -> None:
     table = SmallTable()
 
     async def scenario(client: Client) -> None:
-        with pytest.raises(NotInContract, match="'Expected'"):
-            await put(client, "a", Expected={})
+        with pytest.raises(NotInContract, match="'Expect'"):
+            await put(client, "a", Expect={})
         with pytest.raises(errors.RequestEntityTooLargeException):
             await put(client, "x" * (16 * 1_048_576))
 
@@ -203,256 +178,14 @@ def test_what_the_contract_cannot_say_is_refused_before_it_is_sent() -> None:
     assert table.asked == []
 
 
-def test_a_call_out_of_time_is_a_timeout_error() -> None:
-    table = SmallTable()
-    table.later.extend([Pending(), Pending()])
-
-    async def scenario(client: Client) -> None:
-        with pytest.raises(TimeoutError):
-            await client.describe_limits(timeout_seconds=0.05)
-        with pytest.raises(TimeoutError):
-            await client.describe_limits()
-        with pytest.raises(TimeoutError):
-            await client.describe_limits(timeout_seconds=0)
-
-    serve(table, scenario, timeout_seconds=0.05)
-    assert len(table.asked) == 2, "what has no time is not even asked"
-
-
-def test_nobody_there_is_service_unavailable() -> None:
-    async def run() -> None:
-        async with running_endpoint(SmallTable()) as (endpoint, address):
-            await endpoint.stop(0)
-            pauses = Pauses()
-            async with Client(address, tls=False, pause=pauses, chance=lambda: 0.0) as client:
-                with pytest.raises(errors.ServiceUnavailable):
-                    await client.describe_limits()
-            assert len(pauses) == 4
-
-    asyncio.run(run())
-
-
-# ------------------------------------------------------------------------------------ repetitions
-
-
-@pytest.mark.parametrize(
-    "cls",
-    [
-        errors.ThrottlingException,
-        errors.ProvisionedThroughputExceededException,
-        errors.RequestLimitExceeded,
-    ],
-)
-def test_a_throttled_call_is_repeated_whatever_it_does(cls: type[DynamoDBError]) -> None:
-    """The server refused it before it did anything."""
-    table = SmallTable()
-    table.errors.extend([cls("slow down"), cls("slow down")])
-
-    async def scenario(client: Client) -> None:
-        await client.update_item(TableName=TABLE, Key={}, UpdateExpression="ADD c :one")
-
-    pauses = serve(table, scenario)
-    assert len(table.asked) == 3
-    assert pauses == [0.05, 0.1]
-
-
-REPEATABLE: list[Callable[[Client], Awaitable[Any]]] = [
-    lambda client: put(client, "a"),
-    lambda client: put(client, "a", ReturnValues="NONE"),
-    lambda client: client.delete_item(TableName=TABLE, Key={}),
-    lambda client: client.get_item(TableName=TABLE, Key={"pk": {"S": "a"}}),
-    lambda client: client.query(TableName=TABLE),
-    lambda client: client.batch_write_item(),
-    lambda client: client.list_tables(),
-    lambda client: client.transact_get_items(),
-    lambda client: client.execute_statement(Statement="\n Select * FROM t"),
-    lambda client: client.batch_execute_statement(Statements=[{"Statement": "SELECT a FROM t"}]),
-]
-ONCE_ONLY: list[Callable[[Client], Awaitable[Any]]] = [
-    lambda client: put(client, "a", ConditionExpression="attribute_not_exists(pk)"),
-    lambda client: put(client, "a", ReturnValues="ALL_OLD"),
-    lambda client: client.delete_item(TableName=TABLE, Key={}, ConditionExpression="a = :a"),
-    lambda client: client.update_item(TableName=TABLE, Key={}),
-    lambda client: client.execute_statement(Statement="-- select\nUPDATE t SET a = a + 1"),
-    lambda client: client.batch_execute_statement(Statements=[{"Statement": "DELETE FROM t"}]),
-    lambda client: client.batch_execute_statement(Statements=iter([{"Statement": "DELETE"}])),
-    lambda client: client.create_table(TableName=TABLE),
-    lambda client: client.delete_table(TableName=TABLE),
-]
-
-
-@pytest.mark.parametrize("number", range(len(REPEATABLE)))
-def test_a_broken_call_is_repeated_where_twice_is_as_once(number: int) -> None:
-    table = SmallTable()
-    table.errors.append(errors.ServiceUnavailable("gone"))
-
-    async def scenario(client: Client) -> None:
-        await REPEATABLE[number](client)
-
-    serve(table, scenario)
-    assert len(table.asked) == 2
-
-
-@pytest.mark.parametrize("number", range(len(ONCE_ONLY)))
-def test_a_broken_call_that_may_have_changed_something_is_not_repeated(number: int) -> None:
-    table = SmallTable()
-    table.errors.append(errors.ServiceUnavailable("gone"))
-
-    async def scenario(client: Client) -> None:
-        with pytest.raises(errors.ServiceUnavailable):
-            await ONCE_ONLY[number](client)
-
-    serve(table, scenario)
-    assert len(table.asked) == 1
-
-
-@pytest.mark.parametrize(
-    "cls", [errors.ValidationException, errors.InternalServerError, errors.LimitExceededException]
-)
-def test_an_error_that_would_come_again_is_not_repeated(cls: type[DynamoDBError]) -> None:
-    table = SmallTable()
-    table.errors.append(cls("no"))
-
-    async def scenario(client: Client) -> None:
-        with pytest.raises(cls):
-            await client.describe_limits()
-
-    serve(table, scenario)
-    assert len(table.asked) == 1
-
-
 @pytest.mark.parametrize("operation", ["TransactWriteItems", "ExecuteTransaction"])
-def test_a_transaction_is_repeated_under_one_token_until_its_outcome_is_known(operation) -> None:
+def test_the_attempts_of_a_transaction_have_one_token(operation) -> None:
     table = SmallTable()
-    table.errors += [errors.ServiceUnavailable(), errors.InternalServerError()]
-    table.errors += [errors.TransactionInProgressException(), errors.TransactionCanceledException()]
+    table.errors += [errors.ServiceUnavailable(), errors.TransactionInProgressException()]
 
     async def scenario(client: Client) -> None:
-        members: dict[str, Any] = {}
-        with pytest.raises(errors.TransactionCanceledException):
-            await client.call(operation, members)
-        await client.call(operation, members)
-        await client.call(operation, {"ClientRequestToken": "mine"})
+        await client.call(operation, {})
 
     serve(table, scenario)
-    *first, second, third = (body["ClientRequestToken"] for _, body, _ in table.asked)
-    assert first == [first[0]] * 4
-    assert second != first[0] and len(second) == 36
-    assert third == "mine"
-
-
-def test_the_attempts_of_one_put_have_one_invocation_id() -> None:
-    table = SmallTable()
-    table.errors.append(errors.ServiceUnavailable("gone"))
-
-    async def scenario(client: Client) -> None:
-        await put(client, "a")
-        await put(client, "a")
-
-    serve(table, scenario)
-    first, again, other = (caller.invocation for _, _, caller in table.asked)
-    assert first == again != other
-
-
-def test_a_full_server_does_not_count_as_a_throttle() -> None:
-    """gRPC refuses without DynamoDB's word that nothing was done: only what is harmless repeats."""
-    table = SmallTable()
-    blocking: Pending[bytes] = Pending()
-    table.later.append(blocking)
-
-    async def scenario(client: Client) -> None:
-        waiting = asyncio.ensure_future(client.describe_limits())
-        while not table.asked:  # noqa: ASYNC110  # the other side of a socket
-            await asyncio.sleep(0.001)
-        with pytest.raises(errors.ServiceUnavailable):
-            await client.update_item(TableName=TABLE, Key={})
-        blocking.resolve(b"{}")
-        await waiting
-
-    pauses = serve(table, scenario, limits=GrpcLimits(requests_max=1))
-    assert pauses == []
-
-
-def test_repetitions_end_after_so_many_and_within_the_time() -> None:
-    table = SmallTable()
-    table.errors.extend([errors.ThrottlingException("slow down")] * 10)
-
-    async def scenario(client: Client) -> None:
-        with pytest.raises(errors.ThrottlingException):
-            await client.describe_limits()
-        with pytest.raises(errors.ThrottlingException):
-            await client.describe_limits(timeout_seconds=0.04)  # The first pause is longer.
-
-    pauses = serve(table, scenario, retry=RetryPolicy(attempts_max=3))
-    assert len(table.asked) == 3 + 1
-    assert pauses == [0.05, 0.1]
-
-
-# --------------------------------------------------------------------------------- authentication
-
-
-def test_a_client_with_the_right_key_is_let_in() -> None:
-    table = SmallTable()
-    keys = AccessKeys({"ASIA": AccessKey("ASIA", "secret", session_token="token")})
-
-    async def scenario(client: Client) -> None:
-        await put(client, "a")
-
-    options = {"access_key_id": "ASIA", "secret_access_key": "secret", "session_token": "token"}
-    serve(table, scenario, access_keys=keys, **options)
-    assert table.asked[0][2].access_key == "ASIA"
-
-
-def test_a_client_with_a_wrong_key_or_none_is_not() -> None:
-    keys = AccessKeys({"AKID": AccessKey("AKID", "secret")})
-
-    async def wrong(client: Client) -> None:
-        with pytest.raises(errors.InvalidSignatureException):
-            await put(client, "a")
-
-    async def none(client: Client) -> None:
-        with pytest.raises(errors.MissingAuthenticationTokenException):
-            await put(client, "a")
-
-    table = SmallTable()
-    serve(table, wrong, access_keys=keys, access_key_id="AKID", secret_access_key="guessed")
-    serve(table, none, access_keys=keys)
-    assert table.asked == []
-
-
-@pytest.mark.parametrize("halves", [("AKID", None), (None, "secret"), ("schlüssel", "secret")])
-def test_half_a_key_is_refused_at_once(halves: tuple[str | None, str | None]) -> None:
-    with pytest.raises(ValueError, match="access"):
-        Client("localhost:1", *halves, tls=False)
-
-
-@pytest.mark.long
-def test_a_server_that_was_away_is_found_again_soon() -> None:
-    """However long it was away: by themselves, gRPC's pauses grow with that."""
-    port, away_seconds, found_seconds = free_port(), 5.5, 2.0
-
-    async def scenario(client: Client) -> None:
-        back = time.monotonic() + away_seconds
-        while time.monotonic() < back:
-            with pytest.raises(errors.ServiceUnavailable):
-                await put(client, "a")
-            await asyncio.sleep(0.05)
-        async with running_endpoint(SmallTable(), port=port):
-            while not await is_put(client):
-                assert time.monotonic() - back < found_seconds
-
-    async def run() -> None:
-        once = RetryPolicy(attempts_max=1)
-        async with Client(f"127.0.0.1:{port}", tls=False, retry=once) as client:
-            await scenario(client)
-
-    asyncio.run(run())
-
-
-async def is_put(client: Client) -> bool:
-    try:
-        await put(client, "a")
-    except errors.ServiceUnavailable:
-        await asyncio.sleep(0.05)
-        return False
-    return True
+    tokens = [body["ClientRequestToken"] for _, body, _ in table.asked]
+    assert tokens == [tokens[0]] * 3

@@ -1,4 +1,4 @@
-"""The pauses between attempts. test_client.py shows against a server which calls are retried."""
+"""The pauses between attempts. test_calls.py shows which calls are retried."""
 
 from __future__ import annotations
 

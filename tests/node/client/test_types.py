@@ -9,46 +9,43 @@ import runpy
 import subprocess
 import sys
 from pathlib import Path
-from typing import Literal, get_args, get_origin
 
 import pytest
-from typing_extensions import get_type_hints, is_typeddict
 
-from stator_node.api.grpc.contract import ALWAYS_PRESENT, OPERATIONS
+from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.client import Client, types
+from stator_node.client.generated import shapes
 from support import blackbox
-from support.service_clients import model_of
+from support.api.through_client import check_type
 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(__file__).with_name("users_program.py")
 
 
-def test_the_types_are_what_the_contract_generates():
-    source = runpy.run_path(str(ROOT / "proto/write_client_types.py"))["source"]
+def test_the_types_and_methods_are_what_the_shapes_generate():
+    sources = runpy.run_path(str(ROOT / "proto/client/write_client.py"))["sources"]()
 
-    written = (ROOT / "node/stator_node/client/types.py").read_text(encoding="utf-8")
-
-    assert written == source(), "run `make proto` and commit what it writes"
-
-
-def test_a_request_requires_what_dynamodb_requires():
-    models = [model_of(name) for name in ("dynamodb", "dynamodbstreams")]
-    for name in OPERATIONS:
-        model = next(each for each in models if name in each.operation_names)
-        required = model.operation_model(name).input_shape.required_members
-
-        assert getattr(types, f"{name}Request").__required_keys__ == set(required), name
+    for path, source in sources.items():
+        written = (ROOT / "node/stator_node/client" / path).read_text(encoding="utf-8")
+        assert written == source, "run `make client` and commit what it writes"
 
 
-def test_what_the_client_always_fills_in_is_required_unless_a_count_drops_it():
-    optional = {
-        f"{message}.{member}"
-        for message, members in ALWAYS_PRESENT.items()
-        for member in members
-        if member not in getattr(types, message).__required_keys__
-    }
+def test_botocore_has_all_that_the_shapes_have():
+    """It may have more, so that a newer one fails this only if DynamoDB has changed a member."""
+    theirs = runpy.run_path(str(ROOT / "proto/client/write_shapes.py"))["read_shapes"]()
 
-    assert optional == {"QueryResponse.Items", "ScanResponse.Items"}
+    assert shapes.TOKENS.items() <= theirs.tokens.items()
+    for name, choices in shapes.ENUMS.items():
+        assert set(choices) <= set(theirs.enums[name]), name
+    for name, members in shapes.STRUCTURES.items():
+        assert members.items() <= theirs.structures[name].items(), name
+
+
+def test_the_shapes_have_all_that_unary_calls_have():
+    for name, operation in OPERATIONS.items():
+        members = {field.json_name for field in operation.request.DESCRIPTOR.fields}
+
+        assert members <= shapes.STRUCTURES[f"{name}Request"].keys(), name
 
 
 @pytest.mark.long
@@ -75,7 +72,7 @@ def test_a_server_accepts_the_right_calls_and_answers_as_the_types_say(tmp_path)
     class Checking(Client):
         async def call(self, name, members, timeout_seconds=None):
             answer = await super().call(name, members, timeout_seconds)
-            check(answer, getattr(types, f"{name}Response"), name)
+            check_type(answer, getattr(types, f"{name}Response"), name)
             called.add(name)
             return answer
 
@@ -90,19 +87,4 @@ def test_a_server_accepts_the_right_calls_and_answers_as_the_types_say(tmp_path)
     finally:
         server.stop()
 
-    assert called == set(OPERATIONS)
-
-
-def check(value, kind, path):
-    if is_typeddict(kind):
-        members = get_type_hints(kind)
-        assert kind.__required_keys__ <= value.keys() <= members.keys(), path
-        for name, each in value.items():
-            check(each, members[name], f"{path}.{name}")
-    elif get_origin(kind) is Literal:
-        assert value in get_args(kind), path
-    else:
-        assert type(value) is (get_origin(kind) or kind), path
-        if get_origin(kind) is not None:
-            for each in value.values() if isinstance(value, dict) else value:
-                check(each, get_args(kind)[-1], f"{path}[]")
+    assert called >= set(OPERATIONS)

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
 import datetime as dt
 from types import MappingProxyType
-from typing import assert_type
+from typing import Any, assert_type
 
-from stator_node.client import Client, types
+from stator_core import errors
+from stator_node.client import BlockingClient, Client, types
 
 
 async def right(client: Client) -> None:
-    """This also runs against a server. It calls every method, and sends answers' parts back."""
+    """This also runs against a server. It calls many methods, and sends answers' parts back."""
     created = await client.create_table(
         TableName="Films",
         AttributeDefinitions=[{"AttributeName": "Title", "AttributeType": "S"}],
@@ -30,9 +30,7 @@ async def right(client: Client) -> None:
     )
     table = created["TableDescription"]
     assert_type(table["CreationDateTime"], dt.datetime)
-    while table["TableStatus"] != "ACTIVE":
-        await asyncio.sleep(0.05)
-        table = (await client.describe_table(TableName="Films"))["Table"]
+    table = (await client.wait_until_table_exists(TableName="Films"))["Table"]
     await items(client)
     await settings(client, table)
     await streams(client)
@@ -107,7 +105,7 @@ async def resend(
 async def wrong(client: Client, key: types.Item) -> None:
     await client.get_item(TableName="t", Key=key, Consistent=True)  # call-arg
     await client.get_item(TableName="t")  # call-arg
-    await client.put_item(TableName="t", Item=key, Expected={})  # call-arg
+    await client.put_item(TableName="t", Item=key, Expected={"a": {"Exists": 1}})  # typeddict-item
     await client.put_item(TableName="t", Item={"a": {"N": 1}})  # typeddict-item
     await client.put_item(TableName="t", Item={"a": {"SS": "abc"}})  # typeddict-item
     await client.put_item(TableName="t", Item={"a": {"B": "text"}})  # typeddict-item
@@ -119,3 +117,28 @@ async def wrong(client: Client, key: types.Item) -> None:
     answer = await client.get_item(TableName="t", Key=key)
     print(answer["Items"])  # typeddict-item
     print(answer["Item"]["Year"]["N"] + 1)  # operator
+
+
+def blocking(client: BlockingClient, key: types.Item) -> None:
+    assert_type(client.get_item(TableName="t", Key=key), types.GetItemResponse)
+    assert_type(next(client.list_tables_pages())["TableNames"], list[str])
+    client.create_backup(TableName="t")  # call-arg
+    with client.batch_writer("t") as typed:
+        typed.put(key)
+        typed.put({"a": 1})  # dict-item
+    films = client.table("Films")
+    with films.batch_writer() as plain:
+        plain.put({"a": 1})
+    assert_type(films.get({"a": 1}, consistent=True), dict[str, Any] | None)
+    films.get({"a": 1}, condition="a = b")  # call-arg
+    films.update({"a": 1}, "REMOVE b", returns="NEW")  # arg-type
+
+
+def details(error: errors.DynamoDBError) -> None:
+    if isinstance(error, errors.ConditionalCheckFailedException):
+        assert_type(error.item, dict[str, Any] | None)
+    if isinstance(error, errors.ThrottlingException):
+        assert_type(error.throttling_reasons, list[types.ThrottlingReason])
+    if isinstance(error, errors.TransactionCanceledException):
+        assert_type(error.cancellation_reasons[0]["Code"], str)
+        print(error.cancellation_reasons[0]["Reason"])  # typeddict-item

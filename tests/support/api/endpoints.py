@@ -1,15 +1,17 @@
-"""Asks one server through boto3 and through the client of gRPC, for answers to compare."""
+"""Asks one server through boto3 and through unary calls of gRPC, for answers to compare."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Coroutine
 from typing import Any
 
+import grpc
+import orjson
 from botocore.exceptions import ClientError
 
-from stator_core.errors import DynamoDBError
-from stator_node.client import Client
+from stator_node.api.grpc import errors as grpc_errors
+from stator_node.api.grpc.contract import OPERATIONS
+from stator_node.api.grpc.convert import JSON
+from stator_node.client.codec import answer_of, request_of
 from support import blackbox
 
 Members = dict[str, Any]
@@ -21,16 +23,9 @@ class Endpoints:
     def __init__(self, server: blackbox.Stator) -> None:
         self.client = blackbox.boto3_client(server.url)
         self.streams = blackbox.boto3_streams(server.url)
-        self.loop = asyncio.new_event_loop()
         self.grpc_address = f"127.0.0.1:{server.grpc_port}"
         self.http_address = f"127.0.0.1:{server.port}"
-        self._grpc = self.run(self._open())
-
-    async def _open(self) -> Client:
-        return Client(self.grpc_address, tls=False)
-
-    def run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
-        return self.loop.run_until_complete(coroutine)
+        self._channel = grpc.insecure_channel(self.grpc_address)
 
     def http(self, method: str, **members: Any) -> Members:
         """The answer through the HTTP server, or the error as name and message."""
@@ -45,19 +40,32 @@ class Endpoints:
         return dict(answer)
 
     def grpc(self, method: str, **members: Any) -> Members:
-        """The same through the gRPC server."""
+        """The same through a unary call."""
+        operation = OPERATIONS[method.title().replace("_", "")]
+        request = operation.request()
+        JSON.into_message(request, orjson.loads(request_of(operation.name, members)[1]))
         try:
-            return dict(self.run(getattr(self._grpc, method)(**members)))
-        except DynamoDBError as refused:
+            wire = self._channel.unary_unary(operation.method)(request.SerializeToString())
+        except grpc.RpcError as failed:
+            details = dict(failed.trailing_metadata()).get(grpc_errors.STATUS_DETAILS)
+            refused = grpc_errors.unpack(failed.code(), failed.details(), details)
             found: Members = {"error": refused.name(), "message": refused.message}
             return found | further(refused.body())
+        answer = JSON.from_message(operation.response.FromString(wire))
+        if members.get("Select") == "COUNT":
+            assert answer.pop("Items") == []  # protobuf cannot leave a list out.
+        return answer_of(operation.name, orjson.dumps(answer))
 
-    async def statement_pages(self, **members: Any) -> list[Members]:
-        return [page async for page in self._grpc.execute_statement_pages(**members)]
+    def statement_pages(self, **members: Any) -> list[Members]:
+        pages = [self.grpc("execute_statement", **members)]
+        while "NextToken" in pages[-1]:
+            pages.append(
+                self.grpc("execute_statement", **members, NextToken=pages[-1]["NextToken"])
+            )
+        return pages
 
     def close(self) -> None:
-        self.run(self._grpc.close())
-        self.loop.close()
+        self._channel.close()
         self.client.close()
         self.streams.close()
 

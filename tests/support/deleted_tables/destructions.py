@@ -66,7 +66,7 @@ GUARDED = {
             "authorization/copies",
             *("strict/executor", "change_requests _said", "deleted_tables/operations purge"),
             # These pass on a person's request.
-            *("client/client", "cli/backups/actions", "views/backups delete"),
+            *("cli/backups/actions", "views/backups delete"),
             *("views/overview delete", "operator_api/backups delete_of", "table_specs _deletion"),
             *("replica_changes receive_leave", "strong_tables _step"),
             # This is a client, with a person's key, and removes only what it has named itself.

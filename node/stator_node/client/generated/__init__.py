@@ -1,0 +1,1 @@
+"""What `make client` and `make client-shapes` write from proto/client/."""
