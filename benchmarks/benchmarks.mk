@@ -163,7 +163,8 @@ $(ETCD_LOAD): benchmarks/etcd_load/main.go benchmarks/etcd_load/go.mod
 $(GO_LOAD): $(wildcard benchmarks/interfaces/go_load/* proto/stator/v1/*.proto) | .venv/bin/pip
 	rm -rf $(@D)/source && mkdir -p $(@D) && cp -r benchmarks/interfaces/go_load $(@D)/source
 	$(GO) build -C $(@D)/source -buildvcs=false -trimpath -o $(@D)/ tool
-	$(BIN)/python -m grpc_tools.protoc --proto_path=proto --plugin=$(@D)/protoc-gen-go --go_out=$(@D)/source stator/v1/data.proto stator/v1/stream.proto
+	$(BIN)/python -m grpc_tools.protoc --proto_path=proto --plugin=$(@D)/protoc-gen-go --go_out=$(@D)/source \
+		stator/v1/data.proto stator/v1/stream.proto
 	$(GO) build -C $(@D)/source -buildvcs=false -trimpath -o $@ .
 
 $(DYNALITE):

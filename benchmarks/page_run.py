@@ -44,6 +44,8 @@ from harness.clusters import Etcd
 from harness.commits import COMPILED, PACKAGES, git
 from harness.comparison import Line, Run
 from harness.servers import ROOT
+from interfaces import measuring as interfaces
+from interfaces.workloads import TABLES
 from pages import bill_tables
 from pages.performance_page import RATIOS, row
 
@@ -127,6 +129,7 @@ def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
         "builds": partial(ratios, builds.compiled_over_interpreted),
         "bill": lambda _: bill(measuring.SMOKE if sizes is SMOKE else measuring.WHOLE),
         "latencies": latencies.figures,
+        "interfaces": partial(interfaces.figures, kinds=["small"] if sizes is SMOKE else [*TABLES]),
         "ycsb": ycsb.figures,
         "overload": lambda run: overload.figures(7 * run.seconds),
         "failover": failover,

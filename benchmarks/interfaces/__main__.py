@@ -42,17 +42,18 @@ def main() -> None:
     has_cells = options.operations or options.items or options.interfaces
     with run.stack:
         target = Target(*options.running) if options.running else measuring.three_zones(run)
+        bench = Bench.start(run, target)
         if options.aims:
-            measuring.of_aims(Bench(run, target), options.aims)
+            measuring.of_aims(bench, options.aims)
         if has_cells:
             measuring.of_matrix(
-                Bench(run, target),
+                bench,
                 options.operations or OPERATIONS,
                 options.items or [*TABLES],
                 options.interfaces or measuring.INTERFACES,
             )
         if not options.aims and not has_cells:
-            measuring.of_everything(run, target)
+            measuring.of_everything(bench)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,12 @@
 """The figures that gRPC and the Python client have aims for. Items are small, unless said.
 
-Each function yields a name of `pages.interface_tables.AIMS`, and the figure of each round.
+Each function measures a row of `pages.interface_tables.AIMS`: for each case, a figure a round.
 """
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -23,16 +23,18 @@ PAGE_CALLERS = 8
 PROBES_A_SECOND = 200
 PROBE_CONNECTIONS = 64
 
-Rounds = Iterator[tuple[str, list[float]]]
+Rounds = dict[str, list[float]]
 
 
 def stream_cost(bench: Bench) -> Rounds:
-    for operation in ("GetItem", "Query", "PutItem"):
-        yield f"stream {operation}", _stream_over_http(bench, _small(bench, operation), CALLERS)
+    return {
+        case: _stream_over_http(bench, _small(bench, operation), CALLERS)
+        for case, operation in (("get", "GetItem"), ("Query", "Query"), ("put", "PutItem"))
+    }
 
 
 def page_cost(bench: Bench) -> Rounds:
-    yield "stream page", _stream_over_http(bench, bench.saved(PAGE), PAGE_CALLERS)
+    return {"": _stream_over_http(bench, bench.saved(PAGE), PAGE_CALLERS)}
 
 
 def unary_cost(bench: Bench) -> Rounds:
@@ -43,7 +45,7 @@ def unary_cost(bench: Bench) -> Rounds:
     gets = _small(bench, "GetItem")
     sides = (bench.callers(interface, gets, CALLERS) for interface in ("unary", "http"))
     rounds = zip(*bench.turns(*sides, empty, length=0.5), strict=True)
-    yield "unary get", [(_cost(unary) - _cost(http)) / _cost(call) for unary, http, call in rounds]
+    return {"": [(_cost(unary) - _cost(http)) / _cost(call) for unary, http, call in rounds]}
 
 
 def python_rate(bench: Bench) -> Rounds:
@@ -52,23 +54,23 @@ def python_rate(bench: Bench) -> Rounds:
     sides = [bench.callers(name, gets, CALLERS) for name in ("async", "blocking", "boto3")]
     sides.append(bench.callers("boto3", gets, FEW_THREADS))
     tasks, threads, *boto3 = bench.turns(*sides, length=0.5)
-    yield "async rate", _ratios(_rate, tasks, max(boto3, key=rate))
-    yield "blocking rate", _ratios(_rate, threads, max(boto3, key=rate))
+    best = max(boto3, key=rate)
+    return {"async": _ratios(_rate, tasks, best), "blocking": _ratios(_rate, threads, best)}
 
 
 def python_latency(bench: Bench) -> Rounds:
     gets = _small(bench, "GetItem")
     sides = (bench.callers(interface, gets, 1) for interface in ("async", "blocking", "boto3"))
     task, thread, boto3 = bench.turns(*sides, length=0.25)
-    yield "async p50", _ratios(_p50, task, boto3)
-    yield "blocking p50", _ratios(_p50, thread, boto3)
+    return {"async": _ratios(_p50, task, boto3), "blocking": _ratios(_p50, thread, boto3)}
 
 
 def shares(bench: Bench) -> Rounds:
     """Each protocol has a program of its own. A refused request is not counted."""
     gets, seconds = _small(bench, "GetItem"), bench.run.seconds / 2
     http = replace(bench.callers("http", gets, CROWD), may_be_refused=True)
-    for interface in ("unary", "stream"):
+    found: Rounds = {}
+    for interface in ("stream", "unary"):
         grpc = replace(http, interface=interface, program=go_load(bench.run))
         grpc.send(0.0)
         http.send(0.0)
@@ -79,8 +81,8 @@ def shares(bench: Bench) -> Rounds:
             http.begin(seconds)
             of_grpc.append(grpc.outcome().operations_per_second / grpc_alone.operations_per_second)
             of_http.append(http.outcome().operations_per_second / http_alone.operations_per_second)
-        yield f"{interface} beside http", of_grpc
-        yield f"http beside {interface}", of_http
+        found |= {interface: of_grpc, f"HTTP beside {interface}": of_http}
+    return found
 
 
 def neighbour(bench: Bench) -> Rounds:
@@ -97,7 +99,7 @@ def neighbour(bench: Bench) -> Rounds:
             if probes.errors:
                 raise SystemExit(f"a get beside the pages failed: {probes.first_error!r}")
             p99s.append(probes.percentile_ms(99))
-    yield "p99 beside pages", p99s
+    return {"": p99s}
 
 
 CASES: dict[str, Callable[[Bench], Rounds]] = {  # Writes are last: they leave work behind.

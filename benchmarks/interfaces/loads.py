@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
+import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -83,7 +83,7 @@ class Callers:
     def __call__(self, _clients: int, seconds: float) -> Turn:
         if self.refilled is not None:
             prepare(self.target.port, self.refilled)
-        time.sleep(SETTLE_SECONDS)
+        time.sleep(min(SETTLE_SECONDS, seconds))
         server = self.target.process_id
         return timed([server, *children_of(server)], lambda: self.send(seconds))
 
@@ -113,22 +113,28 @@ class Callers:
         return Outcome(found["seconds"], sorted(found["latencies"]), 0, None, found["refusals"])
 
 
+@dataclass(frozen=True)
 class Bench:
     """One server, and the programs that load it."""
 
-    def __init__(self, run: Run, target: Target) -> None:
-        self.run, self.target = run, target
-        self._go, self._python = go_load(run), python_program(run, "python_load.py")
-        self._folder = Path(run.stack.enter_context(tempfile.TemporaryDirectory()))
-        self._numbers = itertools.count()
+    run: Run
+    target: Target
+    go: subprocess.Popen[bytes]
+    python: subprocess.Popen[bytes]
+    folder: Path
+
+    @classmethod
+    def start(cls, run: Run, target: Target) -> Bench:
+        folder = Path(run.stack.enter_context(tempfile.TemporaryDirectory()))
+        return cls(run, target, go_load(run), python_program(run, "python_load.py"), folder)
 
     def saved(self, workload: Workload) -> Path:
-        file = self._folder / f"{next(self._numbers)}.json"
+        file = self.folder / f"{uuid.uuid4()}.json"
         file.write_bytes(orjson.dumps(workload))
         return file
 
     def callers(self, interface: str, workload: Path, count: int) -> Callers:
-        program = self._python if interface in BY_PYTHON else self._go
+        program = self.python if interface in BY_PYTHON else self.go
         return Callers(program, self.target, interface, workload, count)
 
     def turns(self, *sides: Callers, length: float = 1.0) -> list[list[Turn]]:

@@ -14,17 +14,23 @@ from pages.interface_tables import aim_cells
 from pages.performance_page import Figures, row, whole
 
 INTERFACES = (*BY_GO, *BY_PYTHON)
-CELL_ROUNDS_MAX = 3
-CELL_LENGTH = 0.1  # of a usual turn. There are 42 cells, with six interfaces each.
+# Of a usual turn, for the 42 cells of the matrix. The Python clients take one turn each.
+GO_LENGTH, PYTHON_LENGTH = 0.1, 0.25
 
 
-def figures(run: Run) -> Figures:
-    return of_everything(run, three_zones(run))
+def figures(run: Run, kinds: Sequence[str] = tuple(TABLES)) -> Figures:
+    return of_everything(Bench.start(run, three_zones(run)), kinds)
 
 
-def of_everything(run: Run, target: Target) -> Figures:
-    brief = replace(run, rounds=min(run.rounds, CELL_ROUNDS_MAX), seconds=CELL_LENGTH * run.seconds)
-    return {"aims": of_aims(Bench(run, target)), "matrix": of_matrix(Bench(brief, target))}
+def of_everything(bench: Bench, kinds: Sequence[str] = tuple(TABLES)) -> Figures:
+    run = bench.run
+    by_go = replace(bench, run=replace(run, seconds=GO_LENGTH * run.seconds))
+    by_python = replace(bench, run=replace(run, seconds=PYTHON_LENGTH * run.seconds, rounds=1))
+    return {
+        "aims": of_aims(bench),
+        "server": of_matrix(by_go, OPERATIONS, kinds, BY_GO),
+        "python": of_matrix(by_python, OPERATIONS, kinds, BY_PYTHON),
+    }
 
 
 def three_zones(run: Run) -> Target:
@@ -33,22 +39,18 @@ def three_zones(run: Run) -> Target:
     return Target(server.process.pid, server.port, server.grpc_port)
 
 
-def of_aims(bench: Bench, cases: Sequence[str] = tuple(aims.CASES)) -> Figures:
+def of_aims(bench: Bench, names: Sequence[str] = tuple(aims.CASES)) -> Figures:
     for table in (SMALL, NESTED):
         prepare(bench.target.port, table)
     found = {}
-    for case in cases:
-        for name, rounds in aims.CASES[case](bench):
-            found[name] = rounds
-            print(row(*aim_cells(name, rounds)), flush=True)
+    for name in names:
+        found[name] = aims.CASES[name](bench)
+        print(row(*aim_cells(name, found[name])), flush=True)
     return found
 
 
 def of_matrix(
-    bench: Bench,
-    operations: Sequence[str] = OPERATIONS,
-    kinds: Sequence[str] = tuple(TABLES),
-    interfaces: Sequence[str] = INTERFACES,
+    bench: Bench, operations: Sequence[str], kinds: Sequence[str], interfaces: Sequence[str]
 ) -> Figures:
     for kind in kinds:
         prepare(bench.target.port, TABLES[kind])
