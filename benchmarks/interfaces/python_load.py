@@ -23,7 +23,7 @@ import boto3
 from botocore import xform_name
 from botocore.config import Config
 
-from stator_node import client as stator
+from stator_node.client import BlockingClient, Client
 
 CONNECTIONS_MAX = 256
 
@@ -89,7 +89,7 @@ def client_of(interface: str, port: int, service: str) -> Any:
         config = Config(max_pool_connections=CONNECTIONS_MAX, region_name="us-east-1")
         session = boto3.Session(*key)
         return session.client(service, endpoint_url=f"http://127.0.0.1:{port}", config=config)
-    kind = getattr(stator, "Client" if interface == "async" else "BlockingClient")
+    kind = Client if interface == "async" else BlockingClient
     return kind(f"127.0.0.1:{port}", *key, tls=False)
 
 
