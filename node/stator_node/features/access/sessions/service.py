@@ -43,7 +43,7 @@ class TokenService:
             "AssumeRoleWithWebIdentity": self._assume_role_with_web_identity,
         }
         self._own = dict(zip(named(STS, *own), own.values(), strict=True))
-        self.operations = executor.operations | self._own.keys()
+        self.operations = executor.operations.union(self._own)
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
