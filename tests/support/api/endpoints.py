@@ -13,6 +13,7 @@ from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.convert import JSON
 from stator_node.client.codec import answer_of, request_of
 from support import blackbox
+from support.api.grpc_errors import unpack
 
 Members = dict[str, Any]
 
@@ -47,8 +48,7 @@ class Endpoints:
         try:
             wire = self._channel.unary_unary(operation.method)(request.SerializeToString())
         except grpc.RpcError as failed:
-            details = dict(failed.trailing_metadata()).get(grpc_errors.STATUS_DETAILS)
-            refused = grpc_errors.unpack(failed.code(), failed.details(), details)
+            refused = unpack(dict(failed.trailing_metadata())[grpc_errors.STATUS_DETAILS])
             found: Members = {"error": refused.name(), "message": refused.message}
             return found | further(refused.body())
         answer = JSON.from_message(operation.response.FromString(wire))

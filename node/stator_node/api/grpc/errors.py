@@ -1,9 +1,9 @@
-"""DynamoDB's errors as gRPC statuses, and back.
+"""DynamoDB's errors as the statuses of unary calls.
 
 `calls.py` packs what the core raised into a status code, a text and a serialized
-google.rpc.Status; the client unpacks them into the same exception. What must hold: every error
-class has a row in STATUS_OF, and a packed error is never larger than the asker or a proxy can
-receive, since it travels in headers, and a header that is too large breaks the call.
+google.rpc.Status. What must hold: every error class has a row in STATUS_OF and an ErrorType in the
+contract. A packed error is never larger than the asker or a proxy can receive, since it travels in
+headers, and a header that is too large breaks the call.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from google.rpc import error_details_pb2, status_pb2
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_node.api.generated.stator.v1 import data_pb2
-from stator_node.api.grpc.convert import JSON, PYTHON
+from stator_node.api.grpc.convert import JSON
 
 DOMAIN = "dynamodb.stator.dev"  # of google.rpc.ErrorInfo: whose `reason` it is
 STATUS_DETAILS = "grpc-status-details-bin"  # the trailing metadata that gRPC keeps for rich errors
@@ -97,19 +97,6 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     errors.InternalServerError: Code.INTERNAL,
     errors.OutcomeUnknown: Code.INTERNAL,
     errors.ServiceUnavailable: Code.UNAVAILABLE,
-}
-CLASS_OF = {cls.name(): cls for cls in STATUS_OF}
-
-# An answer without details comes from gRPC itself: a proxy, a full server, a broken connection.
-CLASS_OF_BARE_STATUS: dict[grpc.StatusCode, type[DynamoDBError]] = {
-    Code.UNAVAILABLE: errors.ServiceUnavailable,
-    Code.CANCELLED: errors.ServiceUnavailable,  # a stopping server broke the call off
-    # Not a throttle's error: this one does not promise that nothing was done.
-    Code.RESOURCE_EXHAUSTED: errors.ServiceUnavailable,
-    Code.UNIMPLEMENTED: errors.UnknownOperationException,
-    Code.UNAUTHENTICATED: errors.UnrecognizedClientException,
-    Code.PERMISSION_DENIED: errors.AccessDeniedException,
-    Code.INVALID_ARGUMENT: errors.ValidationException,
 }
 
 
@@ -218,40 +205,6 @@ def _name_common_code_once(detail: data_pb2.DynamoDBErrorDetail) -> None:
     for reason in detail.cancellation_reasons:
         if reason.code == common:
             reason.ClearField("code")
-
-
-def unpack(code: grpc.StatusCode, text: str, status_bytes: bytes | None) -> DynamoDBError:
-    """The exception that `pack` was given, items in Python's representation.
-
-    A status without DynamoDB's details becomes the nearest DynamoDB error.
-    """
-    info, detail = error_details_pb2.ErrorInfo(), data_pb2.DynamoDBErrorDetail()
-    for packed in status_pb2.Status.FromString(status_bytes or b"").details:
-        packed.Unpack(info)  # Unpack leaves a message of another type alone.
-        packed.Unpack(detail)
-    if info.domain != DOMAIN:
-        return CLASS_OF_BARE_STATUS.get(code, errors.InternalServerError)(text)
-    return _class_of(info.reason)(
-        detail.message if detail.HasField("message") else None, **_members_of(detail)
-    )
-
-
-def _members_of(detail: Any) -> dict[str, Any]:
-    for reason in detail.cancellation_reasons:
-        reason.code = reason.code or detail.common_cancellation_code
-    told = PYTHON.from_message(detail)
-    spellings = {
-        "item": "Item",
-        "cancellationReasons": "CancellationReasons",
-        "throttlingReasons": "ThrottlingReasons",
-        "itemsOmitted": "ItemsOmitted",
-    }
-    return {spellings[name]: value for name, value in told.items() if name in spellings}
-
-
-def _class_of(reason: str) -> type[DynamoDBError]:
-    """The class of that name; one made on the spot for an error newer than this client."""
-    return CLASS_OF.get(reason) or type(reason, (DynamoDBError,), {})
 
 
 def _cut(text: str, bytes_max: int) -> str:

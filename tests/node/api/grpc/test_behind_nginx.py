@@ -9,6 +9,7 @@ import pytest
 
 from stator_node.api.generated.stator.v1 import data_pb2
 from support.api.grpc_calls import call, item
+from support.api.grpc_errors import detail_of
 from support.api.nginx import running_nginx
 from support.blackbox import Connection, Stator, boto3_client, wait_until_active
 from support.table_bodies import attributes, keys
@@ -67,10 +68,7 @@ def refusal(channel, operation, request, **options) -> data_pb2.DynamoDBErrorDet
         call(channel, operation, request, **options)
     trailing = dict(refused.value.trailing_metadata())
     assert "x-amzn-requestid" in trailing, refused.value.details()
-    detail = data_pb2.DynamoDBErrorDetail()
-    status = data_pb2.ErrorStatus.FromString(trailing["grpc-status-details-bin"])
-    assert any(packed.Unpack(detail) for packed in status.details)
-    return detail
+    return detail_of(trailing["grpc-status-details-bin"])
 
 
 def test_a_failed_condition_has_its_old_item_or_says_that_it_is_left_out(server, channel):

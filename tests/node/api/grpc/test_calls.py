@@ -26,6 +26,7 @@ from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support.api.grpc_calls import call, item, refusal, serve, until
+from support.api.grpc_errors import unpack
 from support.api.small_table import TABLE, SmallTable
 
 # ---------------------------------------------------------------------------------------- answers
@@ -131,7 +132,7 @@ def test_every_error_has_its_status_and_its_details(cls: type[errors.DynamoDBErr
         assert error.code() is grpc_errors.STATUS_OF[cls]
         assert error.details() == "no"
         details = dict(error.trailing_metadata())[grpc_errors.STATUS_DETAILS]
-        returned = grpc_errors.unpack(error.code(), error.details(), details)
+        returned = unpack(details)
         assert (type(returned), returned.message) == (cls, "no")
 
     serve(table, scenario)
@@ -184,7 +185,7 @@ def test_an_error_is_as_large_as_the_client_can_receive(asked: str | None, omitt
     async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
         error = await refusal(call(channel, "PutItem", metadata=metadata))
         details = dict(error.trailing_metadata())[grpc_errors.STATUS_DETAILS]
-        returned = grpc_errors.unpack(error.code(), "", details)
+        returned = unpack(details)
         assert returned.members.get("Item") == (None if omitted else old)
 
     serve(table, scenario)

@@ -17,15 +17,14 @@ from stator_core.errors import DynamoDBError
 from stator_core.requests.transactions.actions import cancelled
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc.errors import (
-    CLASS_OF_BARE_STATUS,
     DETAIL_BYTES_CEILING,
     DETAIL_BYTES_DEFAULT,
     STATUS_OF,
     TEXT_BYTES_MAX,
     pack,
     status_of,
-    unpack,
 )
+from support.api.grpc_errors import detail_of, unpack
 
 NGINX_BYTES_MAX = 4_096  # for the names and values of an answer's headers together
 CODES = [
@@ -95,8 +94,8 @@ def test_an_error_returns_as_itself(cls: type[DynamoDBError]) -> None:
     members = {"Item": {"pk": {"B": "AA=="}}, "ThrottlingReasons": [{"reason": "r"}]}
     error = cls("Grüße", **members)
 
-    code, text, details = pack(error, "PutItem", DETAIL_BYTES_DEFAULT)
-    returned = unpack(code, text, details)
+    code, _, details = pack(error, "PutItem", DETAIL_BYTES_DEFAULT)
+    returned = unpack(details)
 
     assert code is STATUS_OF[cls]
     assert type(returned) is cls
@@ -121,14 +120,14 @@ def test_the_details_say_the_reason_to_clients_that_know_only_grpc() -> None:
 
 
 def test_an_error_without_words_has_none_after_the_journey() -> None:
-    code, text, details = pack(errors.SerializationException(), "PutItem", DETAIL_BYTES_DEFAULT)
+    _, text, details = pack(errors.SerializationException(), "PutItem", DETAIL_BYTES_DEFAULT)
     assert text == "SerializationException"
-    assert unpack(code, text, details).message is None
+    assert unpack(details).message is None
 
 
 def test_throttling_reasons_are_found_in_either_spelling() -> None:
     error = errors.ThrottlingException("slow", throttlingReasons=[{"reason": "r", "resource": "a"}])
-    returned = unpack(*pack(error, "PutItem", DETAIL_BYTES_DEFAULT))
+    returned = unpack(pack(error, "PutItem", DETAIL_BYTES_DEFAULT)[2])
     assert returned.members == {"ThrottlingReasons": [{"reason": "r", "resource": "a"}]}
 
 
@@ -166,7 +165,7 @@ def test_items_are_kept_in_their_order_as_far_as_they_fit() -> None:
     whole = failed | {"Item": {"pk": {"S": "x" * 800}}}
     error = cancelled([whole, None, whole, whole])
 
-    returned = unpack(*pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT))
+    returned = unpack(pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)[2])
 
     assert returned.message == error.message
     assert returned.members == {
@@ -204,7 +203,7 @@ def test_any_mixture_of_codes_arrives(mixed: list[str], count: int) -> None:
     packed = pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)
 
     assert header_bytes(*packed) <= NGINX_BYTES_MAX
-    assert [reason["Code"] for reason in unpack(*packed).members["CancellationReasons"]] == codes
+    assert [reason["Code"] for reason in unpack(packed[2]).members["CancellationReasons"]] == codes
 
 
 def test_an_item_of_any_size_fits_or_is_left_out() -> None:
@@ -220,7 +219,7 @@ def test_throttling_reasons_arrive_as_far_as_they_fit() -> None:
     reasons = [{"reason": str(number), "resource": "a" * 600} for number in range(20)]
     error = errors.ThrottlingException("slow", throttlingReasons=reasons)
 
-    returned = unpack(*pack(error, "BatchWriteItem", DETAIL_BYTES_DEFAULT))
+    returned = unpack(pack(error, "BatchWriteItem", DETAIL_BYTES_DEFAULT)[2])
 
     assert (returned.message, returned.members) == ("slow", {"ThrottlingReasons": reasons[:4]})
 
@@ -245,26 +244,6 @@ def test_a_text_that_is_cut_keeps_the_rule_at_its_end() -> None:
 
     for text in (short, detail_of(details).message):
         assert text.replace("x", "") == "Value '…' is too long"
-
-
-@pytest.mark.parametrize("code", grpc.StatusCode)
-def test_a_status_without_details_becomes_the_nearest_error(code: grpc.StatusCode) -> None:
-    expected = CLASS_OF_BARE_STATUS.get(code, errors.InternalServerError)
-    assert type(unpack(code, "broken", None)) is expected
-
-
-def test_an_error_newer_than_this_client_keeps_its_name() -> None:
-    class FutureException(DynamoDBError):
-        pass
-
-    returned = unpack(*pack(FutureException("new"), "PutItem", DETAIL_BYTES_DEFAULT))
-    assert (returned.name(), returned.message) == ("FutureException", "new")
-
-
-def detail_of(details: bytes) -> data_pb2.DynamoDBErrorDetail:
-    detail = data_pb2.DynamoDBErrorDetail()
-    assert status_pb2.Status.FromString(details).details[1].Unpack(detail)
-    return detail
 
 
 def test_the_how_to_tells_the_same_table() -> None:
