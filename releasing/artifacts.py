@@ -16,6 +16,7 @@ from typing import Final
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 LOCK: Final = ROOT / "requirements.lock"
+FILES: Final = "stator[-_]*"  # A wheel's name has `stator_client` for `stator-client`.
 CHECKSUMS: Final = "SHA256SUMS"
 NAMESPACE: Final = "stator-system"
 IMAGE_EXTRAS: Final = "[operator,migrate]"
@@ -28,7 +29,7 @@ def version() -> str:
 def build_all(into: Path, helm: str, defaults: dict[str, str], *, is_compiled: bool) -> None:
     """`defaults` replace values of the chart, by their last name. Raises CalledProcessError."""
     into.mkdir(parents=True, exist_ok=True)
-    for earlier in (*into.glob("stator-*"), *into.glob(CHECKSUMS)):
+    for earlier in (*into.glob(FILES), *into.glob(CHECKSUMS)):
         earlier.unlink()
     with tempfile.TemporaryDirectory() as made:
         work = Path(made)
@@ -64,18 +65,20 @@ def _build_packages(into: Path, work: Path, *, is_compiled: bool) -> None:
     """Hatchling and mypyc come from this environment, which has the versions of the lock."""
     _python("hatchling", "build", "--target=sdist", f"--directory={into}")
     subprocess.run(["tar", "-xzf", into / f"stator-{version()}.tar.gz"], cwd=work, check=True)
-    _build_wheel(into, work, hooks="0")
+    source = work / f"stator-{version()}"
+    _build_wheel(into, source / "releasing" / "client", hooks="0")
+    _build_wheel(into, source, hooks="0")
     if is_compiled:
-        _build_wheel(into, work, hooks="1")
+        _build_wheel(into, source, hooks="1")
     for wheel in list(into.glob("stator-*-linux_*.whl")):
         # It needs only glibc, so there is no library to add, and auditwheel fails if there were.
         _python("auditwheel", "repair", "--patcher=none", f"--wheel-dir={into}", wheel)
         wheel.unlink()
 
 
-def _build_wheel(into: Path, work: Path, *, hooks: str) -> None:
+def _build_wheel(into: Path, project: Path, *, hooks: str) -> None:
     wheel = "hatchling", "build", "--target=wheel", f"--directory={into}"
-    _python(*wheel, at=work / f"stator-{version()}", HATCH_BUILD_HOOKS_ENABLE=hooks)
+    _python(*wheel, at=project, HATCH_BUILD_HOOKS_ENABLE=hooks)
 
 
 def _package_chart(into: Path, work: Path, helm: str, defaults: dict[str, str]) -> Path:
@@ -112,6 +115,6 @@ def _write_sbom(into: Path, work: Path) -> None:
 
 def _write_checksums(into: Path) -> None:
     """In the form that `sha256sum --check` reads."""
-    files = sorted(into.glob("stator-*"))
+    files = sorted(into.glob(FILES))
     lines = (f"{hashlib.sha256(each.read_bytes()).hexdigest()}  {each.name}\n" for each in files)
     (into / CHECKSUMS).write_text("".join(lines))

@@ -49,7 +49,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: azure/setup-helm@v4
       - run: make release
-      - name: Serve three zones from each wheel
+      - name: Install and use each wheel
         run: STATOR_RELEASE="$PWD/dist" .venv/bin/python -m pytest tests/distribution/test_release.py -k wheel
       # The other files are taken from the build that has the image's Python.
       - if: matrix.architecture != 'x86_64' || matrix.python != '3.13'
@@ -57,7 +57,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: files-${{ matrix.architecture }}-${{ matrix.python }}
-          path: dist/stator-*
+          path: dist/stator*
 
   # Each architecture's images are built on a runner of its own, because compiling under emulation takes hours.
   images:
@@ -131,7 +131,7 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          (cd dist && sha256sum stator-* > SHA256SUMS)
+          (cd dist && sha256sum stator* > SHA256SUMS)
           cosign sign-blob --yes --bundle dist/SHA256SUMS.sigstore.json dist/SHA256SUMS
           awk -v heading="## $VERSION" '/^## / { on = $0 == heading; next } on' CHANGELOG.md > notes.md
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "Stator $VERSION" --notes-file notes.md dist/*

@@ -25,8 +25,45 @@ from testbed.programs import program
 pytestmark = [pytest.mark.long, pytest.mark.timeout(800)]
 GIVEN = os.environ.get("STATOR_RELEASE")
 COMPILED_WHEEL = "*-cp3*-manylinux*.whl" if sys.platform == "linux" else "*-cp3*.whl"
+INTERPRETED_WHEEL = "stator-*-py3-none-any.whl"
+CLIENT_WHEEL = f"stator_client-{version()}-py3-none-any.whl"
+CLIENT_BYTES_MAX = 40_000_000
 IMAGE = "registry.example/team/stator"
 RUNBOOKS = "https://docs.example/playbook.html"
+PROGRAM = """\
+import asyncio
+import sys
+
+from stator_core.errors import ConditionalCheckFailedException
+from stator_node.client import BlockingClient, Client
+
+with BlockingClient(sys.argv[1], tls=False) as client:
+    client.create_table(
+        TableName="Films",
+        AttributeDefinitions=[{"AttributeName": "Title", "AttributeType": "S"}],
+        KeySchema=[{"AttributeName": "Title", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    client.wait_until_table_exists(TableName="Films")
+    try:
+        for _ in range(2):
+            client.put_item(
+                TableName="Films",
+                Item={"Title": {"S": "M"}},
+                ConditionExpression="attribute_not_exists(Title)",
+                ReturnValuesOnConditionCheckFailure="ALL_OLD",
+            )
+    except ConditionalCheckFailedException as error:
+        print(error.item)
+
+
+async def main() -> None:
+    async with Client(sys.argv[1], tls=False) as client:
+        print((await client.list_tables())["TableNames"])
+
+
+asyncio.run(main())
+"""
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +80,7 @@ def dist(tmp_path_factory):
 
 @pytest.mark.parametrize("build", ["interpreted", "compiled"] if GIVEN else ["interpreted"])
 def test_a_wheel_serves_three_zones(dist, build, tmp_path):
-    (wheel,) = dist.glob(COMPILED_WHEEL if build == "compiled" else "*-py3-none-any.whl")
+    (wheel,) = dist.glob(COMPILED_WHEEL if build == "compiled" else INTERPRETED_WHEEL)
     programs = install_locked(tmp_path / "environment", str(wheel)).parent
 
     said = subprocess.check_output([programs / "stator", "--version"], cwd=tmp_path, text=True)
@@ -63,6 +100,51 @@ def test_a_wheel_serves_three_zones(dist, build, tmp_path):
     assert_has_the_contract(programs / "python", tmp_path)
 
 
+@pytest.fixture(scope="module")
+def python_with_client(dist, tmp_path_factory):
+    return install_locked(tmp_path_factory.mktemp("client"), str(dist / CLIENT_WHEEL))
+
+
+def test_the_clients_wheel_is_small_and_adds_no_command(dist, python_with_client, tmp_path):
+    installed = python_with_client.parents[1] / "lib"
+    subprocess.run([python_with_client, "-m", "compileall", "-q", installed], check=True)  # as pip
+
+    assert sum(file.stat().st_size for file in installed.rglob("*")) < CLIENT_BYTES_MAX
+    with zipfile.ZipFile(dist / CLIENT_WHEEL) as archive:
+        names = {Path(name).name for name in archive.namelist()}
+    assert "LICENSE" in names and "entry_points.txt" not in names
+    assert_has_the_contract(python_with_client, tmp_path)
+
+
+def test_the_clients_wheel_talks_to_a_server(python_with_client, start_stator, tmp_path):
+    address = f"127.0.0.1:{start_stator().grpc_port}"
+    (tmp_path / "program.py").write_text(PROGRAM)
+
+    command = [python_with_client, "-I", "program.py", address]
+    said = subprocess.check_output(command, cwd=tmp_path, text=True)
+
+    assert said == "{'Title': {'S': 'M'}}\n['Films']\n"
+
+
+def test_the_clients_wheel_has_its_types(python_with_client, tmp_path):
+    (tmp_path / "program.py").write_text(PROGRAM)
+    (tmp_path / "wrong.py").write_text(PROGRAM.replace("ConditionExpression", "Condition"))
+    mypy = [sys.executable, "-I", "-m", "mypy", f"--python-executable={python_with_client}"]
+    mypy += ["--strict", "--cache-dir=cache", "program.py", "wrong.py"]
+
+    said = subprocess.run(mypy, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+
+    assert re.findall(r"(?m)^(\S+):\d+: error: .*\[(.+)\]$", said) == [("wrong.py", "call-arg")]
+
+
+def test_the_clients_wheel_beside_the_servers_changes_none_of_its_files(dist):
+    (server_wheel,) = dist.glob(INTERPRETED_WHEEL)
+
+    with zipfile.ZipFile(dist / CLIENT_WHEEL) as client, zipfile.ZipFile(server_wheel) as server:
+        names = [name for name in client.namelist() if ".dist-info/" not in name]
+        assert [name for name in names if client.read(name) != server.read(name)] == []
+
+
 def assert_has_the_contract(python, folder):
     """It is where docs/develop/grpc.md looks for it."""
     line = re.search(r"python -c '(.*/proto.*)'", (ROOT / "docs/develop/grpc.md").read_text())[1]
@@ -75,7 +157,8 @@ def assert_has_the_contract(python, folder):
 def test_the_checksums_are_of_all_files(dist):
     checked = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=dist, text=True)
 
-    assert re.findall(r"(.+): OK", checked) == sorted(each.name for each in dist.glob("stator-*"))
+    assert re.findall(r"(.+): OK", checked) == sorted(each.name for each in dist.glob("stator*"))
+    assert CLIENT_WHEEL in checked
 
 
 def test_the_sbom_has_the_locked_versions_and_no_path_of_this_machine(dist):
