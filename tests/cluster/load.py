@@ -11,11 +11,10 @@ from typing import Any
 from cluster.copies import assert_copies_agree
 from cluster.zones import TABLE, Zones
 from support.blackbox import Connection
-from support.history_clients import GrpcApiClient, HttpApiClient
+from support.history_clients import GrpcApiClient, HttpApiClient, UnaryApiClient
 from support.history_load import Load, judged_load
 
 HTTP_CLIENTS = 4
-GRPC_CLIENTS = 2
 PAUSE_SECONDS = 0.05  # a hundred requests a second, which leave the processors to other tests
 WRITE_MUCH_SECONDS = 180.0
 
@@ -27,7 +26,8 @@ def under_load(
     """Clients at work; at the end their history is checked, and the replicas are compared."""
     endpoints = [
         *(HttpApiClient(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
-        *(GrpcApiClient(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),
+        GrpcApiClient(lambda: f"127.0.0.1:{zones.grpc_port}"),
+        UnaryApiClient(lambda: f"127.0.0.1:{zones.grpc_port}"),
     ]
     with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=pause) as load:
         yield load

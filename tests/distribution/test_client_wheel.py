@@ -46,7 +46,9 @@ def files_needed_for(name):
     tree = Path(find_spec(parts[0]).origin).parents[1]
     for length in range(1, len(parts) + 1):
         stem = "/".join(parts[:length])
-        yield from (path for path in (f"{stem}.py", f"{stem}/__init__.py") if (tree / path).exists())
+        yield from (
+            path for path in (f"{stem}.py", f"{stem}/__init__.py") if (tree / path).exists()
+        )
 
 
 def test_it_has_the_modules_that_the_client_imports(files, imported):

@@ -19,7 +19,7 @@ from botocore.exceptions import ClientError
 
 from stator_node.api.access_key_forms import parse_file
 from support.blackbox import boto3_client, surely, wait_for, wait_until_active
-from support.history_clients import ApiClient, Boto3ApiClient, GrpcApiClient
+from support.history_clients import ApiClient, Boto3ApiClient, GrpcApiClient, UnaryApiClient
 from support.history_load import Load, judged_load
 from support.service_clients import client_of
 from testbed.cluster import Cluster
@@ -31,7 +31,6 @@ AnyCluster = Cluster | GivenCluster
 TABLE = "History"
 HTTP_PORT, GRPC_PORT = 8000, 8001
 BOTO3_CLIENTS = 4
-GRPC_CLIENTS = 2
 PAUSE_SECONDS = 0.4  # two processors run everything: nodes, pods and clients
 MORE = 20  # writes that show that all goes on
 
@@ -68,7 +67,8 @@ class Gateway:
     def endpoints(self) -> list[ApiClient]:
         return [
             *(Boto3ApiClient(f"http://{self.http}", self.key) for _ in range(BOTO3_CLIENTS)),
-            *(GrpcApiClient(lambda: self.grpc, self.key) for _ in range(GRPC_CLIENTS)),
+            GrpcApiClient(lambda: self.grpc, self.key),
+            UnaryApiClient(lambda: self.grpc, self.key),
         ]
 
 

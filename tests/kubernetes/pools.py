@@ -10,9 +10,11 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
-from gateways import AnyCluster, Gateway, gateway_of
+from gateways import TABLE, AnyCluster, Gateway, gateway_of
 from resource_changes import an_object
+from stator_node.client import Client
 from stator_operator import naming
+from support.api.counting_load import counting_load
 from support.blackbox import wait_for
 from testbed.cluster import STORAGE_CLASS
 
@@ -69,6 +71,21 @@ class Pool:
         """boto3 at the pool's gateway, as its first administrator."""
         with self.gateway() as gateway, gateway.client() as client:
             yield client
+
+    @contextmanager
+    def counting_until_gateways_are_new(self) -> Iterator[None]:
+        """The Python client at work through a roll. It must raise nothing, and count exactly."""
+        old = set(self.of_component(naming.GATEWAY))
+
+        def are_new() -> bool:
+            return old.isdisjoint(self.of_component(naming.GATEWAY))
+
+        with self.gateway() as gateway:
+            client = Client(gateway.grpc, *gateway.key, tls=False)
+            with counting_load([client], TABLE, at_once=4, pause_seconds=0.5) as counters:
+                yield
+                wait_for(are_new, "every gateway is a new one", LIFE_SECONDS)
+                counters.goes_on()
 
     # What is there.
 

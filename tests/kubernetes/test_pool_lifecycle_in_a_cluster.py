@@ -205,7 +205,7 @@ def test_an_image_rolls_though_operators_are_killed(
             operator.start()
         return True if len(new) == len(ZONES) else None
 
-    with under_load(pool, tmp_path, seed=2):
+    with under_load(pool, tmp_path, seed=2), pool.counting_until_gateways_are_new():
         pool.change(image=image, encryption={"keysSecretName": "encryption-keys"})
         wait_for(all_are_new, "every pod is a new one", ROLLED_SECONDS)
         pool.wait_until_well()

@@ -23,6 +23,9 @@ ACCEPTED = {
         ("region.service", SCHEME_NEEDS_CLASS),
     )
 }
+ACCEPTED["python stator_node.client.RetryPolicy.__init__: default"] = (
+    "a call is tried until its timeout, since five attempts do not outlast an election"
+)
 
 
 @pytest.mark.long

@@ -1,9 +1,9 @@
 """The clients of a history, one for each API of a server: HTTP, boto3 and gRPC.
 
-`HttpApiClient` sends requests that no SDK has looked at; `Boto3ApiClient` and `GrpcApiClient` are
-the clients that people have. In: a DynamoDB operation and its body. Out: `Response`. Each client
-asks once and repeats nothing. Read by `history_load.py`, whose clients have an API client each, in
-the thread that uses it.
+`HttpApiClient` and `UnaryApiClient` send requests that no SDK has looked at; `Boto3ApiClient` and
+`GrpcApiClient` are the clients that people have. In: a DynamoDB operation and its body. Out:
+`Response`. Each client asks once and repeats nothing, unless it is told to. Read by
+`history_load.py`, whose clients have an API client each, in the thread that uses it.
 
 What must hold: `not_done` is said only where the server said so, or where there was no connection
 that a request could have gone through. Everything else that is no answer is `unknown`.
@@ -11,33 +11,32 @@ that a request could have gone through. Everything else that is no answer is `un
 
 from __future__ import annotations
 
-import asyncio
 import http.client
 import json
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 import grpc
 from botocore.exceptions import BotoCoreError, ClientError, EndpointConnectionError
+from google.protobuf import json_format
 
-from stator_core.errors import (
-    ConditionalCheckFailedException,
-    DynamoDBError,
-    InternalServerError,
-    ServiceUnavailable,
-)
+from stator_core import errors
+from stator_node.api.access_keys import AccessKey
+from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.errors import STATUS_DETAILS
-from stator_node.client import Client, RetryPolicy
-from support.blackbox import boto3_client, standard_headers
+from stator_node.api.grpc.signature import sign
+from stator_node.client import BlockingClient, RetryPolicy
+from support.blackbox import ACCESS_KEY, SECRET, boto3_client, standard_headers
 
 ANSWER_SECONDS = 15.0
 NOT_BEGUN = "ServiceUnavailable"
 CONDITION_FALSE = "ConditionalCheckFailedException"
 # What gRPC says of a call that found no connection to go through.
 NO_CONNECTION = "failed to connect to all addresses"
-# What the gRPC server says where the HTTP server refuses the connection.
-STOPPING = "This server is stopping"
+ITEM_MEMBERS = {"Attributes", "Item", "Key"}
+ONCE = RetryPolicy(attempts_max=1)
 
 Body = dict[str, Any]
 
@@ -120,54 +119,88 @@ class Boto3ApiClient:
 
 
 class GrpcApiClient:
-    """Stator's own client of the gRPC server, with an event loop of its own."""
+    """Stator's own client, which sends its calls on a stream. `retry`: if it is to repeat them."""
+
+    def __init__(
+        self,
+        target: Callable[[], str],
+        key: tuple[str, str] | None = None,
+        retry: RetryPolicy = ONCE,
+    ) -> None:
+        self._target = target
+        self._key = key or (ACCESS_KEY, SECRET)
+        self._retry = retry
+        self._connected = ""
+        self._client: BlockingClient | None = None
+
+    def ask(self, operation: str, body: Body) -> Response:
+        if self._client is None or self._target() != self._connected:
+            self.close()
+            self._connected = self._target()
+            self._client = BlockingClient(self._connected, *self._key, tls=False, retry=self._retry)
+        try:
+            return Response("ok", self._client.call(operation, body, ANSWER_SECONDS))
+        except errors.ConditionalCheckFailedException:
+            return Response("refused", error=CONDITION_FALSE)
+        except errors.ServiceUnavailable as error:
+            return Response("not_done", error=error.name())
+        except (errors.InternalServerError, TimeoutError) as error:
+            return Response("unknown", error=type(error.__cause__ or error).__name__)
+
+    def close(self) -> None:
+        if self._client is not None:
+            self._client.close()
+            self._client = None
+
+
+class UnaryApiClient:
+    """The contract's unary calls, as another language makes them. It knows the history's four."""
 
     def __init__(self, target: Callable[[], str], key: tuple[str, str] | None = None) -> None:
         self._target = target
-        self._key = key or (None, None)
-        self._connected = ""
-        self._runner: asyncio.Runner | None = None
-        self._client: Client | None = None
+        self._key = AccessKey(*(key or (ACCESS_KEY, SECRET)))
+        self._channel: grpc.Channel | None = None
 
     def ask(self, operation: str, body: Body) -> Response:
-        if self._target() != self._connected:
-            self.close()
-        if self._runner is None:
-            self._runner = asyncio.Runner()
+        if self._channel is None:
+            own_connection = [("grpc.use_local_subchannel_pool", 1)]
+            self._channel = grpc.insecure_channel(self._target(), own_connection)
+        contract = OPERATIONS[operation]
+        request = json_format.ParseDict(_wrapped(body), contract.request()).SerializeToString()
+        metadata = sign(self._key, contract.method, request, time.time())
         try:
-            return Response("ok", self._runner.run(self._call(operation, body)))
-        except TimeoutError as error:
-            return Response("unknown", error=type(error).__name__)
-        except DynamoDBError as error:
+            answer = self._channel.unary_unary(contract.method)(request, ANSWER_SECONDS, metadata)
+        except grpc.RpcError as error:
             return self._heard(error)
+        members = json_format.MessageToDict(contract.response.FromString(answer))
+        items = {name: members[name]["attributes"] for name in members.keys() & ITEM_MEMBERS}
+        return Response("ok", items)
 
-    async def _call(self, operation: str, body: Body) -> Body:
-        if self._client is None:
-            self._connected = self._target()
-            once = RetryPolicy(attempts_max=1)
-            self._client = Client(
-                self._connected, *self._key, tls=False, timeout_seconds=ANSWER_SECONDS, retry=once
-            )
-        return await self._client.call(operation, body)
-
-    def _heard(self, error: DynamoDBError) -> Response:
-        if isinstance(error, ConditionalCheckFailedException):
+    def _heard(self, error: Any) -> Response:
+        code, text = error.code(), error.details() or ""
+        if not any(name == STATUS_DETAILS for name, _ in error.trailing_metadata() or ()):
+            self.close()  # gRPC itself says this, and not the server.
+            outcome = "not_done" if NO_CONNECTION in text else "unknown"
+            return Response(outcome, error=f"gRPC: {code.name}")
+        if code is grpc.StatusCode.FAILED_PRECONDITION:
             return Response("refused", error=CONDITION_FALSE)
-        said_by_server = _has_details(error.__cause__)
-        is_begun = NO_CONNECTION not in (error.message or "") and not said_by_server
-        if isinstance(error, ServiceUnavailable):
-            is_answer = said_by_server and STOPPING not in (error.message or "")
-            name = NOT_BEGUN if is_answer else f"gRPC: {error.message}"
-            return Response("unknown" if is_begun else "not_done", error=name)
-        assert isinstance(error, InternalServerError), error
-        return Response("unknown", error=error.name())
+        if code is grpc.StatusCode.UNAVAILABLE:
+            return Response("not_done", error=NOT_BEGUN)
+        assert code in (grpc.StatusCode.INTERNAL, grpc.StatusCode.DEADLINE_EXCEEDED), error
+        return Response("unknown", error="InternalServerError")
 
     def close(self) -> None:
-        if self._runner is not None:
-            if self._client is not None:
-                self._runner.run(self._client.close())
-            self._runner.close()
-        self._runner = self._client = None
+        if self._channel is not None:
+            self._channel.close()
+            self._channel = None
+
+
+def _wrapped(body: Body) -> Body:
+    """Return a request in the contract's JSON, where items have a wrapper, and enums a prefix."""
+    wrapped = body | {name: {"attributes": body[name]} for name in body.keys() & ITEM_MEMBERS}
+    if "ReturnValues" in body:
+        wrapped["ReturnValues"] = f"RETURN_VALUE_{body['ReturnValues']}"
+    return wrapped
 
 
 _METHODS = {
@@ -186,10 +219,3 @@ def heard_error(error: str, status: int, answer: Any) -> Response:
         return Response("not_done", error=error)
     assert status >= http.HTTPStatus.INTERNAL_SERVER_ERROR, answer
     return Response("not_done" if error == NOT_BEGUN else "unknown", error=error)
-
-
-def _has_details(cause: BaseException | None) -> bool:
-    """Whether the server itself has answered, and not gRPC."""
-    if not isinstance(cause, grpc.aio.AioRpcError):
-        return False
-    return any(name == STATUS_DETAILS for name, _ in cause.trailing_metadata() or ())

@@ -5,6 +5,10 @@ import contextlib
 import pytest
 
 from guides.commands import table
+from stator_core.errors import OutcomeUnknown
+from stator_node.client import BlockingClient
+from support.api.counting_load import increment
+from support.api.lossy_relay import LossyRelay
 from support.blackbox import Connection, free_port, wait_for
 from support.history_clients import Boto3ApiClient
 from support.history_load import judged_load
@@ -46,3 +50,19 @@ def test_the_history_is_linearizable_while_each_region_is_killed_in_turn(start_s
 
     assert [each.stop() for each in servers] == [0, 0, 0]
     assert not any("Traceback" in each.written for each in servers)
+
+
+@pytest.mark.timeout(300)
+def test_the_python_client_raises_an_unknown_outcome_and_counts_once(start_stator, tmp_path):
+    flag = regions_flag(*REGIONS)
+    first, *_ = (start_stator(f"--region={at}", flag, data=tmp_path / at) for at in REGIONS)
+    make_strong_table(first)
+
+    with LossyRelay(first.grpc_port) as relay, BlockingClient(relay.address, tls=False) as client:
+        client.update_item(**increment("Notes", "a"))
+        relay.lose_answers()
+        with pytest.raises(OutcomeUnknown):
+            client.update_item(**increment("Notes", "a"))
+        answer = client.update_item(**increment("Notes", "a"))
+
+    assert answer["Attributes"]["n"] == {"N": "3"}

@@ -20,6 +20,7 @@ from support.history_clients import (
     GrpcApiClient,
     HttpApiClient,
     Response,
+    UnaryApiClient,
 )
 from support.history_load import request_of
 
@@ -29,6 +30,7 @@ ENDPOINTS: dict[str, Callable[[str], ApiClient]] = {
     "http": lambda address: HttpApiClient(lambda: address),
     "boto3": lambda address: Boto3ApiClient(f"http://{address}", KEY),
     "grpc": lambda address: GrpcApiClient(lambda: address),
+    "unary": lambda address: UnaryApiClient(lambda: address),
 }
 
 
@@ -63,13 +65,13 @@ def test_what_was_sent_and_not_answered_is_unknown(kind: str) -> None:
         endpoint.close()
 
 
-def heard_by_grpc(table: SmallTable) -> Response:
+def heard_by_grpc(kind: str, table: SmallTable) -> Response:
     """What the client gets from a server with that table, which ends soon."""
 
     async def run() -> Response:
         async with contextlib.AsyncExitStack() as server:
             _, address = await server.enter_async_context(running_endpoint(table))
-            endpoint = GrpcApiClient(lambda: address)
+            endpoint = ENDPOINTS[kind](address)
             asking = asyncio.create_task(asyncio.to_thread(endpoint.ask, *PUT))
             while not table.asked:  # noqa: ASYNC110  # A list tells nobody.
                 await asyncio.sleep(0.01)
@@ -81,10 +83,11 @@ def heard_by_grpc(table: SmallTable) -> Response:
     return asyncio.run(run())
 
 
-def test_a_grpc_call_that_breaks_off_is_unknown() -> None:
+@pytest.mark.parametrize("kind", ["grpc", "unary"])
+def test_a_grpc_call_that_breaks_off_is_unknown(kind: str) -> None:
     table = SmallTable()
     table.later.append(Pending())
-    assert heard_by_grpc(table).outcome == "unknown"
+    assert heard_by_grpc(kind, table).outcome == "unknown"
 
 
 @pytest.mark.parametrize(
@@ -95,9 +98,10 @@ def test_a_grpc_call_that_breaks_off_is_unknown() -> None:
         (errors.ConditionalCheckFailedException("it was there"), "refused"),
     ],
 )
+@pytest.mark.parametrize("kind", ["grpc", "unary"])
 def test_what_a_server_says_by_grpc_is_taken_at_its_word(
-    error: errors.DynamoDBError, outcome: str
+    kind: str, error: errors.DynamoDBError, outcome: str
 ) -> None:
     table = SmallTable()
     table.errors.append(error)
-    assert heard_by_grpc(table).outcome == outcome
+    assert heard_by_grpc(kind, table).outcome == outcome

@@ -14,7 +14,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from stator_core.errors import AccessDeniedException
-from stator_node.client import Client
+from stator_node.client import BlockingClient, Client, Credentials
+from stator_node.client.credentials import FRESH_SECONDS
 from support import blackbox
 from support.access.web_identity import (
     AUDIENCE,
@@ -29,6 +30,8 @@ from support.access.web_identity import (
     trusting,
     trusting_token,
 )
+from support.api.counting_load import increment
+from support.api.lossy_relay import LossyRelay
 from support.machine.certificates import Authority
 
 OURS = Issuer()
@@ -202,3 +205,48 @@ def test_a_session_signs_grpc_calls_too(own_server, client_of):
                 await client.get_item(**item("blue"))
 
     asyncio.run(read())
+
+
+def trusted(server):
+    return grpc.ssl_channel_credentials(server.authority.read_bytes())
+
+
+@pytest.mark.long
+def test_the_python_client_counts_once_though_its_token_ends_amid_a_retry(
+    own_server, client_of, tmp_path, monkeypatch
+):
+    (file := tmp_path / "token").write_text(OURS.token(exp=int(time.time()) + 3))
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID", raising=False)
+    monkeypatch.setenv("AWS_WEB_IDENTITY_TOKEN_FILE", str(file))
+    monkeypatch.setenv("AWS_ROLE_ARN", role_arn("shop"))
+    with (
+        LossyRelay(own_server.grpc_port) as relay,
+        BlockingClient(relay.address, tls=trusted(own_server)) as client,
+    ):
+        client.delete_item(**item("shop"))
+        relay.lose_answers()  # The client waits for three seconds.
+        file.write_text(OURS.token())
+
+        assert client.update_item(**increment("teams", "shop"))["Attributes"] == {"n": {"N": "1"}}
+
+
+@pytest.mark.long
+def test_the_python_client_counts_once_though_a_new_session_resends(own_server, client_of):
+    def session(name):
+        tags = [{"Key": "team", "Value": "blue"}]
+        said = client_of("sts").assume_role(
+            RoleArn=role_arn("team"), RoleSessionName=name, Tags=tags
+        )["Credentials"]
+        return Credentials(said["AccessKeyId"], said["SecretAccessKey"], said["SessionToken"])
+
+    sessions = [session("second"), session("first")]
+    with (
+        LossyRelay(own_server.grpc_port) as relay,
+        BlockingClient(relay.address, tls=trusted(own_server), credentials=sessions.pop) as client,
+    ):
+        client.delete_item(**item("blue"))
+        time.sleep(FRESH_SECONDS - 2.5)  # They are stale by the time that the client resends.
+        relay.lose_answers()
+
+        assert client.update_item(**increment("teams", "blue"))["Attributes"] == {"n": {"N": "1"}}
+        assert sessions == []
