@@ -19,7 +19,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.feeds.indexes import index_change
 from stator_core.model.formats import item_format
-from stator_core.model.formats.transaction_format import REGION_LOG, TOMBSTONE
+from stator_core.model.formats.transaction_format import MEMO, REGION_LOG, TOMBSTONE
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
@@ -186,6 +186,7 @@ def _ranges(identifier: int) -> list[tuple[Family, bytes, bytes]]:
     return [
         ("items", start, end),
         ("indexes", start, end),
+        ("transactions", MEMO + start, MEMO + end),
         ("transactions", TOMBSTONE + start, TOMBSTONE + end),
         ("transactions", REGION_LOG + start, REGION_LOG + end),
     ]

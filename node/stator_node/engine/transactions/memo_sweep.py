@@ -2,6 +2,9 @@
 
 Invariant: an abort's memo is deleted by an entry whose timestamp is past the memo's end. So every
 later leader finds the attempt too old (`steps.is_late`), and cannot commit it.
+
+Clients may write memos faster than housekeeping's share of a busy loop deletes them. So a sweep
+that meets overdue ones goes on with the larger share of clients' own long work.
 """
 
 from __future__ import annotations
@@ -16,12 +19,13 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.transactions.series import Sweep
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.transaction_format import MEMO, bounds, read_memo, removal
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES, successor
 from stator_node import maintenance
 from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Bounds, Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
-from stator_node.interfaces import Clock
+from stator_node.interfaces import Clock, StorageLocked
 
 if TYPE_CHECKING:
     from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -29,6 +33,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 300.0
+OVERDUE_SPAN = stamp_at(600_000)  # two rounds
 SLICE_MEMOS = 300  # from one wait for the disk to the next
 
 
@@ -53,23 +58,34 @@ async def sweep(commit: Commit, held: Bounds, clock: Clock, stamps: HybridClock)
         return
     commit.open.may_have_memos = commit.has_records_in_flight()
     walk, is_over = SlicedWalk(commit.store, "transactions"), Sweep().is_over
+    work_class = WorkClass.HOUSEKEEPING
 
     def stage(memos: Entries) -> Group | None:
+        nonlocal work_class
         now, over = stamp_at(int(clock.now() * 1000)), []
-        for key, stored in memos:
-            is_due = is_over(key, read_memo(key, stored), now)
-            if is_due and not commit.is_in_flight("transactions", key):
-                over.append(removal(key))
-            else:
-                commit.open.may_have_memos = True
+        try:
+            for key, stored in memos:
+                memo = read_memo(key, stored)
+                if is_over(key, memo, now) and not commit.is_in_flight("transactions", key):
+                    over.append(removal(key))
+                else:
+                    commit.open.may_have_memos = True
+                if memo.until + OVERDUE_SPAN < now:
+                    work_class = WorkClass.PAGES
+        except StorageLocked as locked:  # One process has other tables, whose keys are there.
+            if not locked.key.startswith(MEMO):
+                raise
+            walk.position = successor(locked.key[: len(MEMO) + IDENTIFIER_BYTES])
+            commit.open.may_have_memos = True
         if not over:
             return None
         stamps.observe(now)  # Keeps the invariant above, even if the wall clock now goes back.
         return commit.stage_together(over)
 
     try:
-        if held() is not None:
-            await walk.write_all(commit, WorkClass.HOUSEKEEPING, SLICE_MEMOS, held, stage)
+        may_go_on = held() is not None
+        while may_go_on:
+            may_go_on = await walk.write_batch(commit, work_class, SLICE_MEMOS, held, stage)
         if walk.is_over:
             return
     except (*STORAGE_ERRORS, DynamoDBError, NotLeading) as error:
