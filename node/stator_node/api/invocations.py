@@ -1,6 +1,7 @@
 """The id that an SDK gives to all attempts of one call, for `--deduplicate-retries`.
 
-Both servers put it into the `Caller`; `transactions/deduplication.py` then does such a write once.
+HTTP and unary gRPC put it into the `Caller`, as the stream does with its own.
+`transactions/deduplication.py` then does such a write once.
 """
 
 from __future__ import annotations

@@ -10,7 +10,12 @@ from collections.abc import Callable
 from functools import partial
 
 from stator_core.engine.transactions.invocations import REFUSALS
-from stator_core.errors import DynamoDBError, InternalServerError, OutcomeUnknown
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    OutcomeUnknown,
+    ServiceUnavailable,
+)
 from stator_core.json_types import Body
 from stator_core.model.tables.table import Table
 from stator_core.requests.partiql import single
@@ -50,12 +55,15 @@ def _check_settled(batch: Batch, errors: list[DynamoDBError], is_resent: bool) -
     for error in errors:
         if isinstance(error, OutcomeUnknown):
             raise error
+    is_read = any(request.operation == "GetItem" for request in batch.requests)
+    unserved = [error for error in errors if isinstance(error, ServiceUnavailable)]
+    if unserved and (is_read or len(unserved) == len(batch.requests)):
+        raise unserved[0]  # which says that nothing was written
     for error in errors:
-        if batch.requests[0].operation == "GetItem":
-            if error.http_status >= 500:
-                raise error
-        elif error.http_status >= 500 or (is_resent and not isinstance(error, REFUSALS)):
+        if error.http_status >= 500:
             raise InternalServerError(f"{WRITTEN_IN_PART} {error}")
+        if is_resent and not is_read and not isinstance(error, REFUSALS):
+            raise error  # An earlier attempt may still carry this statement out.
 
 
 class StatementOperations:

@@ -3,6 +3,7 @@
 `one_process.py` needs no locks. In a cluster a gateway runs `coordinator.py`, and leaders answer in
 `participant.py`. The partition of the least key is the *primary*. Each try of a transaction is an
 *attempt*, and an *anchor* is the table and hash that begin a key. See docs/design/transactions.md.
+Other writes with an invocation id use the same memos: begin at `deduplication.py`.
 
 The promise: all writes of a transaction take effect or none, whichever process dies, and no strong
 read sees one item new and then another old. It holds because:

@@ -31,7 +31,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.items import batch_write_item, delete_item, put_item, update_item
 from stator_core.requests.items.batch_write_item import BatchWriteItem
 from stator_core.requests.items.put_item import PutItem
-from stator_node.engine.commit.item_executor import NOT_WRITTEN, WRITTEN_IN_PART
+from stator_node.engine.commit.item_executor import NOT_WRITTEN
 from stator_node.engine.commit.request_steps import RequestSteps, in_steps
 from stator_node.engine.operations.invoked import answer_of
 from stator_node.engine.operations.items import Answer, batch_write_answer
@@ -170,11 +170,10 @@ def _check_batch(errors: list[BaseException], count: int, is_resent: bool) -> No
         if isinstance(error, OutcomeUnknown) or not isinstance(error, DynamoDBError):
             raise error
     for error in errors:
-        if isinstance(error, InternalServerError):
+        # An earlier attempt may still carry out a write without an outcome.
+        is_open = is_resent and not isinstance(error, invocations.REFUSALS)
+        if is_open or isinstance(error, InternalServerError):
             raise error
-        if is_resent and not isinstance(error, invocations.REFUSALS):
-            # An earlier attempt may still carry it out, so it must not be given back.
-            raise InternalServerError(f"{WRITTEN_IN_PART} {error}")
     refused = [error for error in errors if not isinstance(error, TransactionConflictException)]
     for error in refused:
         if len(refused) == count or not isinstance(error, NOT_WRITTEN):

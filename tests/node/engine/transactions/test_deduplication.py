@@ -15,6 +15,7 @@ from stator_core.errors import (
     TransactionConflictException,
     ValidationException,
 )
+from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from support.capacity.attempts import EXISTS, adding, attempt, create, number_of, numbered
@@ -175,7 +176,7 @@ async def test_a_resent_batch_gives_back_nothing_that_a_late_attempt_could_still
     left = (await attempt(served, "BatchWriteItem", body))["UnprocessedItems"]
     assert left == batch(numbered("b", 1))["RequestItems"]
 
-    with pytest.raises(InternalServerError):
+    with pytest.raises(EXCEEDED):
         await attempt(served, "BatchWriteItem", body, **RESENT)
     with pytest.raises(EXCEEDED):
         await attempt(served, "BatchWriteItem", body, "other")
@@ -215,7 +216,11 @@ async def test_a_full_disk_repeats_answers_and_takes_only_deletes_that_free_room
     served.commit.space, delete = Space.EXHAUSTED, {"TableName": TABLE, "Key": key()}
 
     assert await attempt(served, "UpdateItem", adding(), **RESENT) == {}
-    for call in (("UpdateItem", adding()), ("DeleteItem", delete | {"ReturnValues": "ALL_OLD"})):
+    for call in (
+        ("UpdateItem", adding()),
+        ("BatchExecuteStatement", statements("a")),
+        ("DeleteItem", delete | {"ReturnValues": "ALL_OLD"}),
+    ):
         with pytest.raises(ServiceUnavailable):
             await attempt(served, *call, "other")
     assert await attempt(served, "DeleteItem", delete) == {}
@@ -251,6 +256,17 @@ async def test_a_resent_batch_of_statements_reports_only_their_outcomes(served):
     assert await attempt(served, "BatchExecuteStatement", statements("a", "b")) == told
     throttled = await attempt(served, "BatchExecuteStatement", statements("a"), "other")
     assert "Error" in throttled["Responses"][0]
-    with pytest.raises(InternalServerError):
+    with pytest.raises(EXCEEDED):
         await attempt(served, "BatchExecuteStatement", statements("a"), "other", **RESENT)
     assert [await number_of(served, name) for name in "ab"] == [2, 1]
+
+
+@on(OneProcess)
+async def test_answers_go_with_their_table(served):
+    await create(served)
+    await attempt(served, "UpdateItem", adding(ReturnValues="ALL_NEW"))
+
+    await served.call("DeleteTable", TableName=TABLE)
+    await served.rest()
+
+    assert not served.store.cursor("transactions", *bounds(MEMO)).take(1)

@@ -17,6 +17,12 @@ from support.access.policy_words import ACCOUNT, allow, session
 CALLER = Caller("key", ACCOUNT, "eu-west-2")
 
 
+def test_a_forwarded_attempt_keeps_its_age_and_whether_it_is_resent():
+    attempt = replace(CALLER, is_resent=True, invoked_at=5.0)
+
+    assert decode_caller(orjson.loads(orjson.dumps(encode_caller(attempt))), CALLER) == attempt
+
+
 def test_the_stand_in_has_the_callers_names_and_keys():
     own = session(allow(), tags={"team": "a"})
 

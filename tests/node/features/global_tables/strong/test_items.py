@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from stator_core.errors import DynamoDBError, ResourceNotFoundException
+from stator_core.errors import DynamoDBError, OutcomeUnknown, ResourceNotFoundException
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.strong import ordering
 from stator_core.model.formats.transaction_format import REGION_LOG, bounds
@@ -13,6 +13,7 @@ from stator_node.features.global_tables.links.protocol import packed
 from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.strong.hosted_member import LOST, NO_QUORUM, UNKNOWN
 from stator_node.features.global_tables.strong.items import SEALED
+from support.capacity.attempts import attempt
 from support.global_tables.virtual_regions import NAMES, in_regions, refusal
 from support.one_node import item, key
 
@@ -93,6 +94,25 @@ async def test_a_counter_counts_each_answered_write_once(
     assert await count(south) == counted[-1] + 1
     await asyncio.sleep(1)
     assert stored(west) == stored(east) == stored(south)
+
+
+@in_regions
+async def test_a_resent_write_is_not_carried_out(west, east, south):
+    await strong(west, east, south)
+    update = "UPDATE Music SET n = n + 1 WHERE pk = 'a' AND sk = '1'"
+    calls = {
+        "BatchWriteItem": {"RequestItems": {"Music": [{"PutRequest": {"Item": item("a", n=0)}}]}},
+        "UpdateItem": {"TableName": "Music", "Key": key("a"), **ADD},
+        "ExecuteStatement": {"Statement": update},
+        "BatchExecuteStatement": {"Statements": [{"Statement": update}]},
+    }
+    for operation, body in calls.items():
+        await attempt(west.node, operation, body, operation)
+    for operation, body in calls.items():
+        with pytest.raises(OutcomeUnknown):
+            await attempt(west.node, operation, body, operation, is_resent=True)
+
+    assert await count(east) == 4
 
 
 @in_regions
