@@ -31,6 +31,7 @@ TEMPORARY = re.compile(
 )
 UNHEARD = "not been heard yet"
 UNHEARD_SECONDS = 15.0  # longer than a gateway takes to learn of a table
+RESENT = " resent"  # HTTP cannot mark an attempt as the stream does, so its id ends with this.
 NO_SUPERVISOR = re.compile("nobody answers|refuses:|not answer|cluster.json|cannot be reached")
 
 
@@ -208,7 +209,7 @@ class Client:
         finally:
             self.unanswered.remove(request)
         is_small = operation in OF_ONE_ITEM and len(request) + len(content) < SMALL_BYTES
-        if status >= 500:
+        if status >= 500 and b"#OutcomeUnknown" not in content:  # The earlier attempt was noted.
             note(status, content.decode())
         elif status == 200 and is_small and run.now > began + PROMPT_SECONDS:
             note(status, "it is answered late")

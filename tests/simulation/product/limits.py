@@ -2,10 +2,13 @@
 
 import contextlib
 import pkgutil
+from dataclasses import replace
 
 import pytest
 
+from simulation.product.client import RESENT
 from stator_core.clock import stamp_at
+from stator_node.api.invocations import with_invocation
 from stator_node.engine.feeds.portions import Limit
 
 # Members of Raft's `Settings` and of the planner's `Configuration`, names of `CONSTANTS`, and the
@@ -120,6 +123,11 @@ def _in_the_form_of(usual, value):
     return (value,) if isinstance(usual, tuple) else value
 
 
+def _as_the_stream_would(caller, sent):
+    caller = with_invocation(caller, sent.removesuffix(RESENT.encode()))
+    return replace(caller, is_resent=True) if sent.endswith(RESENT.encode()) else caller
+
+
 @contextlib.contextmanager
 def in_force(limits):
     """Set the product's constants for one run. All modules are imported before any is changed."""
@@ -131,4 +139,5 @@ def in_force(limits):
     with pytest.MonkeyPatch.context() as constants:
         for target, value in wanted.items():
             constants.setattr(target, value)
+        constants.setattr("stator_node.api.http.request.with_invocation", _as_the_stream_would)
         yield

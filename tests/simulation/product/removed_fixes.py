@@ -26,6 +26,7 @@ SEEDS_MAX = 40
 POOL = ("few steps", "pool", "no spare nodes", "no regions")
 REGIONS = ("few steps", "one process", "regions", "no three regions")
 SPARE_NODES = ("few steps", "spare nodes", "no regions")
+RESENDING = ("one process", "no regions", "deduplication")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
 EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
 
@@ -56,6 +57,16 @@ FIXES = {
                 "        if True:\n            return FRAME_HEADER.pack(size + 1, kind),",
             ),
         ],
+    ),
+    "late-attempt-follows-refusal": Fix(
+        "shows a wrong item",
+        (*RESENDING, "no transact_write", "no batch_write"),
+        [("transactions/remembered_writes.py", "if invocation.is_resent:", "if False:")],
+    ),
+    "late-batch-overwrites": Fix(
+        "shows a wrong item",
+        (*RESENDING, "batch_write"),
+        [("transactions/deduplication.py", '{"BatchWriteItem": self._batch}', "{}")],
     ),
     "deletion-lifts-deny": Fix(
         "Deny does not hold",

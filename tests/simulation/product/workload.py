@@ -5,14 +5,16 @@ so that a write which some copy has missed is not hidden by the next one.
 """
 
 import asyncio
+import contextlib
 import re
 import uuid
+from functools import partial
 from math import inf
 
 from simulation.histories.serializability import Step, Transaction
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product import items
-from simulation.product.client import Failed, NotDone, Refused, Unknown
+from simulation.product.client import RESENT, Failed, NotDone, Refused, Unknown
 from simulation.product.deployment import CACHE_PORT, HTTP_PORT
 from simulation.product.items import HOT, TWINS
 from simulation.product.judge.entries import fed_until, keys_of, saw_entries
@@ -27,6 +29,11 @@ READS += ("batch_statements", "query_local_index", "query_global_index", "search
 CACHE_SECONDS, EVENTUAL_SECONDS = 2.0, 5.0  # how old such a read may be
 PAUSE_SECONDS = 0.35
 ATTEMPTS = 3
+OF_WRITES = ("PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems")
+OF_WRITES += ("ExecuteStatement", "ExecuteTransaction")
+# Of the calls with an id, so many have a first attempt that comes only after their outcome.
+LATE_SHARE, LATE_SECONDS_MAX = 0.3, 4.0
+FINAL = re.compile("ConditionalCheckFailed|TransactionCanceled")  # even after an unknown outcome
 CONTENDED_KEYS = 2  # of the cold ones, on which Regions conflict
 
 
@@ -92,22 +99,38 @@ class Request:
             write.has_lock = "Transact" in operation and self._region.size > 1
         if "consumed capacity" in self._run.plan.features:
             body["ReturnConsumedCapacity"] = "INDEXES"
-        if operation.endswith(("PutItem", "UpdateItem", "DeleteItem")):
+        has_id = operation in OF_WRITES and "deduplication" in self._run.plan.features
+        if has_id:
             unique = self._chance.getrandbits(128) ^ self._invoked  # Two steps may share a seed.
             options["invocation"] = str(uuid.UUID(int=unique))
-            is_idempotent = "deduplication" in self._run.plan.features and not self._table.is_strong
-        for _ in range(ATTEMPTS if is_idempotent else 1):
-            try:
-                return await self._run.client.once(self._copy.region, operation, body, **options)
-            except Unknown as error:
-                unknown = error
-            except Failed:
-                if unknown is None:
-                    raise
-            await asyncio.sleep(self._chance.random())
-            if not self._copy.serves:
-                break
-        raise unknown
+        once = partial(self._run.client.once, self._copy.region, operation, body)
+        is_late = has_id and not self._table.is_strong and self._chance.random() < LATE_SHARE
+        if is_late:
+            unknown = Unknown("its gateway is frozen")
+        try:
+            for _ in range(ATTEMPTS if is_idempotent or has_id else 1):
+                resent = {"invocation": options["invocation"] + RESENT} if has_id else {}
+                try:
+                    return await once(**(options if unknown is None else options | resent))
+                except Unknown as error:
+                    unknown = error
+                except Failed as error:
+                    if unknown is None or (has_id and FINAL.match(str(error))):
+                        raise
+                await asyncio.sleep(self._chance.random())
+                if not self._copy.serves:
+                    break
+            raise unknown
+        finally:
+            if is_late and self._run.has_clients:
+                self._run.start(self._thaw(partial(once, **options)))
+
+    async def _thaw(self, send):
+        """Send a first attempt whose client has stopped waiting for it."""
+        await asyncio.sleep(self._chance.uniform(0, LATE_SECONDS_MAX))
+        if all(copy.serves and not copy.is_lost for copy in (self._copy, self._second)):
+            with contextlib.suppress(Failed):
+                await send()
 
     # The parts of requests.
 
@@ -241,7 +264,21 @@ class Request:
     # The kinds.
 
     async def put(self, key=None):
-        await self._send("PutItem", **self._put(key or self._some_key()))
+        if not key and "deduplication" in self._run.plan.features and self._chance.random() < 0.4:
+            await self._create(self._chance.choice(self._table.cold))
+        else:
+            await self._send("PutItem", **self._put(key or self._some_key()))
+
+    async def _create(self, key):
+        """Delete an item that is in the way, so that a late attempt finds its condition true."""
+        absent = {"ConditionExpression": "attribute_not_exists(#value)"}
+        absent["ExpressionAttributeNames"] = {"#value": "value"}
+        try:
+            await self._send("PutItem", **self._put(key), **absent)
+        except Refused:
+            if self._copy.serves:
+                await Request(self._run, self._copy, self._chance).attempt("delete", key)
+            raise
 
     async def delete(self, key=None):
         key = key or self._some_key()

@@ -20,6 +20,7 @@ from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX
 from stator_node.engine.storage.staged_files.kept_files import MemoryKeptFiles
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transactions.one_process import PRIMARY
 
 QUIET_SECONDS = 3.0
 OWNED = ("items", "indexes", "changes", "expiries", "transactions")
@@ -137,7 +138,7 @@ async def nothing_is_left_over(run, region):
 
 
 async def nothing_is_left_in_one_process(run, region):
-    """Every key names its table or index. Streams and memos stay until their time is up."""
+    """Every key names its table or index. Streams and tokens stay until their time is up."""
     for process in region.processes("local"):
         kept, catalog = await region.kept_tables(), Catalog(process.store)
         tables = [*catalog.tables.values(), *(it for it in catalog.kept() if it.table_id in kept)]
@@ -149,7 +150,7 @@ async def nothing_is_left_in_one_process(run, region):
             stored = [
                 it
                 for it in _stored_keys(run, process, family)
-                if not it.startswith(transaction_format.MEMO)
+                if not it.startswith(transaction_format.MEMO + PRIMARY)
             ]
             if left := [key for key in stored if _owner_of(family, key) not in owners]:
                 raise NotYet(f"{family} are left over: {process}: {len(left)}, {left[0][:60]}")
