@@ -8,6 +8,7 @@ the targets with atheris, the tests beside it with hypothesis. `SEEDS` are input
 
 from __future__ import annotations
 
+import contextlib
 import copy
 from collections.abc import Callable, Iterable
 from random import Random
@@ -19,8 +20,12 @@ from google.protobuf.message import DecodeError
 from fuzz import batches, dax, links, policies, seeds, statements, vectors
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, InMemoryServer, run
-from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
-from stator_core.limits import NESTING_LEVELS_MAX
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    SerializationException,
+    ValidationException,
+)
 from stator_core.model.expressions.evaluate import compile_condition
 from stator_core.model.expressions.key_condition import compile_key_condition
 from stator_core.model.expressions.projection import compile_projection
@@ -31,13 +36,18 @@ from stator_core.model.tables.table import KeyAttribute, KeySchema
 from stator_core.model.values.item import validate_item
 from stator_node.api.access_key_forms import parse_file
 from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
-from stator_node.api.grpc.contract import OPERATIONS, NotInContract, Operation
-from stator_node.api.grpc.convert import JSON, PYTHON
+from stator_node.api.grpc.contract import OPERATIONS, Operation
+from stator_node.api.grpc.long_answer import LongAnswer
+from stator_node.api.grpc.wire import ValueCount, layout_of
+from stator_node.api.grpc.writers import writer_of
 from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.parser import Refused, RequestParser
 from stator_node.api.http.request import NotAnOperation, RequestReader
 from stator_node.api.sigv4 import SignatureVerifier
+from stator_node.client import NotInContract
+from stator_node.client.codec import request_of
 from stator_node.memory import ManualClock
+from support.api.unary_json import members_of, serialized
 
 Target = Callable[[bytes], None]
 JSON_NESTING_MAX = 120  # of what the converters are given: Python's own stack is not the subject
@@ -286,11 +296,13 @@ def message(data: bytes) -> None:
     if not data:
         return
     operation = OPERATIONS[OPERATION_NAMES[data[0] % len(OPERATION_NAMES)]]
+    with contextlib.suppress(SerializationException, ValidationException):
+        list(ValueCount(data[1:], layout_of(operation.request.DESCRIPTOR), len(data)).steps())
     try:
         received = operation.request.FromString(data[1:])
     except DecodeError:
         return
-    body = JSON.from_message(received)
+    body = members_of(received)
     # Not at once the same: a number that is no choice of the contract becomes a text, for the core
     # to refuse, and the contract cannot say that text.
     once = _again(operation, body)
@@ -299,13 +311,11 @@ def message(data: bytes) -> None:
 
 
 def _again(operation: Operation, body: dict[str, Any]) -> dict[str, Any]:
-    made = operation.request()
-    JSON.into_message(made, body)
-    return JSON.from_message(made)
+    return members_of(operation.request.FromString(serialized(operation.request, body)))
 
 
 def members(data: bytes) -> None:
-    """Any JSON as a request of the client, and as an answer of the server."""
+    """Any JSON as a request of the client. What that accepts is written alike in steps."""
     try:
         document = orjson.loads(data[1:])
     except orjson.JSONDecodeError:
@@ -313,19 +323,14 @@ def members(data: bytes) -> None:
     if not isinstance(document, dict) or _depth(document) > JSON_NESTING_MAX:
         return
     operation = OPERATIONS[OPERATION_NAMES[data[0] % len(OPERATION_NAMES)]]
-    for converter, made in ((PYTHON, operation.request), (JSON, operation.response)):
-        filled = made()
-        try:
-            converter.into_message(filled, document)
-        except NotInContract as refused:
-            check_text(str(refused))
-            continue
-        try:
-            received = made.FromString(filled.SerializeToString())
-        except DecodeError:
-            assert _depth(document) > 2 * NESTING_LEVELS_MAX  # protobuf's own bound; we refuse more
-            continue
-        converter.from_message(received)
+    try:
+        _, body = request_of(operation.name, document)
+    except NotInContract as refused:
+        check_text(str(refused))
+        return
+    writing = LongAnswer(body, writer_of(operation.request.DESCRIPTOR))
+    list(writing.steps())
+    assert writing.serialized == serialized(operation.request, orjson.loads(body))
 
 
 def _depth(document: Any) -> int:
@@ -391,9 +396,7 @@ def mutated(target: str, data: bytes, random: Random) -> bytes:
 
 
 def _message(operation: str, body: dict[str, Any]) -> bytes:
-    made = OPERATIONS[operation].request()
-    JSON.into_message(made, copy.deepcopy(body))
-    return _choice(operation) + made.SerializeToString()
+    return _choice(operation) + serialized(OPERATIONS[operation].request, body)
 
 
 def _choice(operation: str) -> bytes:

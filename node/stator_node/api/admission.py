@@ -1,6 +1,6 @@
 """Admission: under more load than it can serve, a gateway begins what it can and refuses the rest.
 
-Asked by `connection.py` before a request's JSON or signature is looked at, so that a refusal costs
+Asked by HTTP and gRPC before a request's body or signature is looked at, so that a refusal costs
 little. Usually there is room and the request begins at once. While too many have begun in one
 iteration of the loop, or are under way, new ones wait by table and operation, and these queues take
 turns. So the loop goes on reading, and storage nodes get no more than they can take between two
@@ -9,6 +9,10 @@ heartbeats. A queue that holds more than two seconds' work is overloaded, and is
 request that begins allows a few refusals, or clients that try again at once would leave no time to
 serve. A refusal that has to wait must cost no more than another. Otherwise less would begin, fewer
 refusals would be allowed, and they would never catch up.
+
+gRPC hands over one unary call in an iteration, while HTTP may bring hundreds of requests. So while
+gRPC has a backlog (`grpc/intake.py`), nothing begins but in proportion to the calls handed over.
+That gives gRPC about half of the time, and moves its backlog here, where it can be refused.
 
 Invariants: a request that is refused was not begun; requests begin in their queue's order; no
 overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
@@ -42,18 +46,25 @@ REFUSALS_PER_BEGUN: Final = 5  # so they leave about half of the time
 REFUSALS_KEPT_PER_TICK: Final = 0.75  # of those allowed and not used, to outlast a short stall
 TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
 
+# While gRPC has a backlog, a round of so many unary calls lets so many requests begin.
+ROUND_CALLS: Final = 12
+UNARY_PER_ROUND: Final = 4
+OTHERS_PER_ROUND: Final = 96  # A unary call takes the loop about as long as eight by HTTP.
+
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
 
+Key = tuple[str, bytes, bool]  # of a queue: the operation, the table, and whether it is unary
 UnderWay = set[object]  # who begins a request keeps it in here until it is answered
 Begin = Callable[[UnderWay], None]
 Refuse = Callable[[], None]
 
 
 class Queue:
-    """The requests of one operation that name one table."""
+    """The requests of one operation that name one table. Unary calls have queues of their own."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_unary: bool) -> None:
+        self.is_unary = is_unary
         self.waiting: deque[tuple[Begin, Refuse, int]] = deque()  # with the bytes of the body
         self.under_way: UnderWay = set()
         self.waiting_max = WAITING_MAX
@@ -99,18 +110,23 @@ class Admission:
         self._waiting_bytes = 0
         self._under_way: UnderWay = set()  # begun without waiting
         self._begun = 0
-        self._queues: dict[tuple[str, bytes], Queue] = {}
+        self._queues: dict[Key, Queue] = {}
         self._timer: asyncio.TimerHandle | None = None  # None: there are no queues
         self._stalled_ticks = 0  # since one of `_under_way` was answered
         self._refusals: deque[Refuse] = deque()  # that are not allowed yet
         self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
         self._begun_in_tick = 0
         self._taken_back = 0  # of `_refusals`
+        self._poll: asyncio.TimerHandle | None = None  # of the next turn, unless that comes at once
+        self._backlog_calls = 0  # handed over since gRPC last had no backlog
+        self._allowed = {True: 0, False: 0}  # to begin in this round, by `Queue.is_unary`
 
     def room(self) -> UnderWay | None:
         """Return where to keep a request that begins now, or None if it must go to `enqueue`."""
         begun = self._begun
-        if begun == BEGUN_PER_TURN_MAX or self._timer or len(self._under_way) >= UNDER_WAY_MAX:
+        if begun == BEGUN_PER_TURN_MAX or len(self._under_way) >= UNDER_WAY_MAX:
+            return None
+        if self._timer or self._backlog_calls:
             return None
         self._begun = begun + 1
         if begun == BEGUN_PER_TURN_MAX // 2:  # Not at each turn: most have few requests.
@@ -121,16 +137,19 @@ class Admission:
         self, operation: str, body: bytes | bytearray, begin: Begin, refuse: Refuse
     ) -> None:
         """Have one of the two called: `begin` later, or `refuse`, maybe at once."""
+        self.enqueue_by(_queue_key(operation, body), len(body), begin, refuse)
+
+    def enqueue_by(self, key: Key, size: int, begin: Begin, refuse: Refuse) -> None:
+        """The same for a request of `size` bytes that is no JSON."""
         if self._timer is None:
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
             self._stalled_ticks = self._begun_in_tick = 0
             self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
             loop.call_soon(self._turn)
-        key = _queue_key(operation, body)
         queue = self._queues.get(key)
         if queue is None:
-            queue = self._queues[key] = Queue()
+            queue = self._queues[key] = Queue(is_unary=key[2])
         own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
         is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
         if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
@@ -141,9 +160,9 @@ class Admission:
             return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)
-        queue.waiting.append((begin, refuse, len(body)))
+        queue.waiting.append((begin, refuse, size))
         self.waiting += 1
-        self._waiting_bytes += len(body)
+        self._waiting_bytes += size
 
     def full_queue(self, operation: str, body: bytes) -> Queue | None:
         """Return the request's queue if that is sure to refuse it. None: it needs `enqueue`."""
@@ -161,6 +180,29 @@ class Admission:
             refuse()
         else:
             self._refusals.append(refuse)
+
+    def note_backlog(self) -> None:
+        """Note that gRPC has handed over a unary call right after another."""
+        self._backlog_calls += 1
+        if self._backlog_calls % ROUND_CALLS == 0:
+            self._allowed[True] = min(0, self._allowed[True]) + UNARY_PER_ROUND
+            self._allowed[False] = min(0, self._allowed[False]) + OTHERS_PER_ROUND
+            self._turn_soon()
+
+    def end_backlog(self) -> None:
+        """Note that gRPC has no further call to hand over."""
+        if self._backlog_calls:
+            self._backlog_calls = self._allowed[True] = self._allowed[False] = 0
+            self._turn_soon()
+
+    def _turn_soon(self) -> None:
+        if self._poll is not None:
+            self._poll.cancel()
+            self._poll = None
+            asyncio.get_running_loop().call_soon(self._turn)
+
+    def _is_allowed(self, queue: Queue) -> bool:
+        return not self._backlog_calls or self._allowed[queue.is_unary] > 0
 
     def _overload(self, queue: Queue, rate: float) -> None:
         """Shorten an overloaded queue.
@@ -185,12 +227,12 @@ class Admission:
     @periodic.timer
     def _turn(self) -> None:
         """Begin a turn's requests, one of each queue after the other."""
-        self.is_refusing = False
+        self.is_refusing, self._poll = False, None
         loop, queues = asyncio.get_running_loop(), self._queues
         share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
         ready, begun = list(queues.values()), 0
         while begun < BEGUN_PER_TURN_MAX and (
-            ready := [each for each in ready if each.may_begin(share)]
+            ready := [each for each in ready if each.may_begin(share) and self._is_allowed(each)]
         ):
             begun += len(ready)
             for queue in ready:
@@ -206,7 +248,7 @@ class Admission:
         if ready:
             loop.call_soon(self._turn)
         elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2 or is_overloaded:
-            loop.call_later(POLL_SECONDS, self._turn)
+            self._poll = loop.call_later(POLL_SECONDS, self._turn)
         else:
             assert self._timer is not None
             self._timer.cancel()
@@ -222,6 +264,8 @@ class Admission:
     def _begin(self, queue: Queue) -> None:
         begin, _ = self._take(queue)
         self._begun_in_tick += 1
+        if self._backlog_calls:
+            self._allowed[queue.is_unary] -= 1
         queue.begun += 1
         queue.stalled_ticks = 0
         begin(queue.under_way)
@@ -253,6 +297,6 @@ class Admission:
         self._refuse_some()
 
 
-def _queue_key(operation: str, body: bytes | bytearray) -> tuple[str, bytes]:
+def _queue_key(operation: str, body: bytes | bytearray) -> Key:
     named = _TABLE.search(body)
-    return operation, bytes(named[1]) if named else b""
+    return operation, bytes(named[1]) if named else b"", False

@@ -62,6 +62,5 @@ def error_body(error: DynamoDBError) -> bytes:
     return orjson.dumps(error.body())
 
 
-NOT_ADMITTED: Final = error_body(
-    ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")
-)
+TOO_MANY_WAIT: Final = "Too many requests are waiting. Nothing was begun: try again."
+NOT_ADMITTED: Final = error_body(ThrottlingException(TOO_MANY_WAIT))

@@ -56,6 +56,7 @@ def connection_keys(caller: Caller, now: float, region: str = "") -> dict[str, V
 _time_text: Final = lru_cache(maxsize=1)(time_text)  # Many requests come in the same second.
 
 
+@lru_cache(maxsize=256)  # A connection's calls all have the same.
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:
     """Return a call's origin. `peer` is like `ipv4:10.0.0.1:4711` or `ipv6:%5B::1%5D:4711`."""
     address = unquote(peer.partition(":")[2].rpartition(":")[0]).strip("[]")

@@ -16,8 +16,8 @@ import grpc
 import pytest
 
 from stator_node.api.grpc.contract import OPERATIONS
-from stator_node.api.grpc.convert import JSON
 from support import blackbox
+from support.api import unary_json
 from support.api.endpoints import Endpoints, Members
 from support.table_bodies import attributes, create_body
 from support.vectors import keys_of, search, vector, vector_index
@@ -548,13 +548,13 @@ def test_vector_indexes_are_made_searched_and_deleted_alike(zoned):
 )
 def test_a_refused_search_has_its_status(endpoints, members, status, words):
     operation = OPERATIONS["SearchVectors"]
-    JSON.into_message(request := operation.request(), search(1, TableName=NAME) | members)
+    request = unary_json.serialized(operation.request, search(1, TableName=NAME) | members)
 
     with (
         grpc.insecure_channel(endpoints.grpc_address) as channel,
         pytest.raises(grpc.RpcError) as refused,
     ):
-        channel.unary_unary(operation.method)(request.SerializeToString(), timeout=30)
+        channel.unary_unary(operation.method)(request, timeout=30)
 
     assert refused.value.code().name == status
     assert words in refused.value.details()

@@ -271,3 +271,22 @@ def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another
                 each.connection.connection_lost(None)
 
     http_wire.run(main())
+
+
+@on_pool(1e9)
+async def test_while_grpc_has_a_backlog_requests_begin_in_proportion_to_its_calls(pool):
+    unary = []
+    for _ in range(3 * admission.ROUND_CALLS):
+        pool.admission.note_backlog()
+        pool.admission.enqueue_by(("PutItem", b"Flood", True), 1, unary.append, pytest.fail)
+        for _ in range(30):
+            pool.send()
+        await asyncio.sleep(0)
+
+    assert len(unary) == 3 * admission.UNARY_PER_ROUND
+    assert len(pool.begun) == 3 * admission.OTHERS_PER_ROUND
+    pool.admission.end_backlog()
+    await asyncio.sleep(0)
+    assert len(unary) == 3 * admission.ROUND_CALLS
+    await pool.until_idle()
+    assert len(pool.begun) == 90 * admission.ROUND_CALLS

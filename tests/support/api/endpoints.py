@@ -8,12 +8,11 @@ import grpc
 import orjson
 from botocore.exceptions import ClientError
 
-from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc.contract import OPERATIONS
-from stator_node.api.grpc.convert import JSON
 from stator_node.client.codec import answer_of, request_of
 from support import blackbox
-from support.api.grpc_errors import unpack
+from support.api import unary_json
+from support.api.grpc_errors import error_of
 
 Members = dict[str, Any]
 
@@ -43,15 +42,15 @@ class Endpoints:
     def grpc(self, method: str, **members: Any) -> Members:
         """The same through a unary call."""
         operation = OPERATIONS[method.title().replace("_", "")]
-        request = operation.request()
-        JSON.into_message(request, orjson.loads(request_of(operation.name, members)[1]))
+        document = orjson.loads(request_of(operation.name, members)[1])
+        request = unary_json.serialized(operation.request, document)
         try:
-            wire = self._channel.unary_unary(operation.method)(request.SerializeToString())
+            wire = self._channel.unary_unary(operation.method)(request)
         except grpc.RpcError as failed:
-            refused = unpack(dict(failed.trailing_metadata())[grpc_errors.STATUS_DETAILS])
+            refused = error_of(failed)
             found: Members = {"error": refused.name(), "message": refused.message}
             return found | further(refused.body())
-        answer = JSON.from_message(operation.response.FromString(wire))
+        answer = unary_json.members_of(operation.response.FromString(wire))
         if members.get("Select") == "COUNT":
             assert answer.pop("Items") == []  # protobuf cannot leave a list out.
         return answer_of(operation.name, orjson.dumps(answer))

@@ -25,12 +25,13 @@ def serve(
     scenario: Scenario,
     access_keys: AccessKeys | None = None,
     limits: GrpcLimits | None = None,
+    **options: Any,
 ) -> None:
     """Run the scenario against a server of its own."""
 
     async def run() -> None:
         async with (
-            running_endpoint(table, access_keys, limits) as (endpoint, address),
+            running_endpoint(table, access_keys, limits, **options) as (endpoint, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             await scenario(endpoint, channel)

@@ -36,6 +36,11 @@ def unpack(status: bytes) -> errors.DynamoDBError:
     return getattr(errors, detail.type.partition("#")[2])(message, **members)
 
 
+def error_of(failed: Any) -> errors.DynamoDBError:
+    """The same for a failed call."""
+    return unpack(dict(failed.trailing_metadata())["grpc-status-details-bin"])
+
+
 def _reason(reason: data_pb2.CancellationReason, common_code: str) -> dict[str, Any]:
     told: dict[str, Any] = {"Code": reason.code or common_code}
     if reason.HasField("message"):

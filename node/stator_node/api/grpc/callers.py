@@ -7,15 +7,17 @@ revoked also ends for streams that are open. Read next: `signature.py`.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Final, Protocol
 
 from stator_core.errors import AccessDeniedException
+from stator_core.model.policies.principal import Principal
 from stator_node.api.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.api.grpc import signature
 from stator_node.api.grpc.signing import ACCESS_KEY, AUTHORIZATION, ROLE
 from stator_node.api.origins import USER_AGENT, grpc_origin
 from stator_node.api.unauthenticated_limit import NOBODY
-from stator_node.interfaces import Caller, Clock, Origin
+from stator_node.interfaces import Caller, Clock, Origin, Receipt
 from stator_node.web_pages import NOT_LISTED
 
 ANONYMOUS: Final = "anonymous"  # the access key of unsigned calls, where any key is accepted
@@ -59,9 +61,20 @@ class Callers:
         """Return where a call came from. `peer` is gRPC's name of the other end."""
         return grpc_origin(peer, self._is_tls, metadata.get(USER_AGENT, ""))
 
-    def identify(self, method: str, message: bytes, metadata: Metadata, origin: Origin) -> Caller:
+    def identify(
+        self,
+        method: str,
+        message: bytes,
+        metadata: Metadata,
+        origin: Origin,
+        receipt: Receipt | None = None,
+    ) -> Caller:
         """Return who sent this message. Raises DynamoDBError."""
-        return self._bearer(metadata, origin) or self._signer(method, message, metadata, origin)
+        if (bearer := self._bearer(metadata, origin)) is not None:
+            return replace(bearer, receipt=receipt)
+        key_id, principal = self._signer(method, message, metadata)
+        place = self._account, self._region, self._address
+        return Caller(key_id, *place, origin=origin, principal=principal, receipt=receipt)
 
     def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
         """Return a bearer token's caller, or None if there is no token or it is for a proxy."""
@@ -77,7 +90,9 @@ class Callers:
         )
         return bearers.caller(token.strip(), str(metadata.get(ROLE, "")), nobody)
 
-    def _signer(self, method: str, message: bytes, metadata: Metadata, origin: Origin) -> Caller:
+    def _signer(
+        self, method: str, message: bytes, metadata: Metadata
+    ) -> tuple[str, Principal | None]:
         keys = self._access_keys
         if self._clock.monotonic() >= self._reload_at:
             self._reload_at = self._clock.monotonic() + RELOAD_SECONDS
@@ -86,11 +101,7 @@ class Callers:
             # Under TLS a browser speaks HTTP/2 too.
             if "origin" in metadata and not self._admits_page(str(metadata["origin"]).encode()):
                 raise AccessDeniedException(NOT_LISTED)
-            key_id, principal = signature.claimed_access_key(metadata) or ANONYMOUS, None
-        else:
-            key = signature.verify(method, message, metadata, keys, self._clock.now())
-            keys.used(key, "dynamodb", self._region)
-            key_id, principal = key.access_key_id, key.principal
-        return Caller(
-            key_id, self._account, self._region, self._address, origin=origin, principal=principal
-        )
+            return signature.claimed_access_key(metadata) or ANONYMOUS, None
+        key = signature.verify(method, message, metadata, keys, self._clock.now())
+        keys.used(key, "dynamodb", self._region)
+        return key.access_key_id, key.principal

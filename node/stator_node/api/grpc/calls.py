@@ -1,11 +1,11 @@
-"""gRPC's calls: DynamoDB's operations as the typed calls of proto/stator/v1/data.proto.
+"""gRPC's unary calls: DynamoDB's operations as the typed calls of proto/stator/v1/data.proto.
 
-Arrives: a serialized request and its metadata, from `server.py`. Leaves: a serialized answer, or a
-status with DynamoDB's error in its details. It asks the same Executor as `api/http/server.py`.
-Read next: `callers.py` (who is it), `convert.py` (what is asked), `errors.py`.
+Arrives: a call, from `services.py`. Leaves: a serialized answer, or a status with DynamoDB's error
+in its details. It waits in the same `Admission` as HTTP's requests, and asks the same `Executor`.
+Read next: `callers.py` (who is it), `unary_messages.py` (what is asked), `errors.py`.
 
-What must hold: nothing is believed before its signature is; a request whose deadline has passed is
-not begun.
+Invariants: nothing is believed before its signature is; a request whose deadline has passed is not
+begun; a call that is refused with a throttle or ServiceUnavailable here was not begun.
 """
 
 from __future__ import annotations
@@ -14,13 +14,11 @@ import asyncio
 import logging
 import os
 import sys
-from dataclasses import replace
-from typing import Any, NoReturn
+from functools import partial
+from typing import Any, Final
 
 import grpc
 import grpc.aio
-import orjson
-from google.protobuf.message import DecodeError
 
 from stator_core.errors import (
     DynamoDBError,
@@ -28,39 +26,57 @@ from stator_core.errors import (
     RequestEntityTooLargeException,
     SerializationException,
     ServiceUnavailable,
+    ThrottlingException,
     UnknownOperationException,
-    ValidationException,
 )
-from stator_core.model.values.rules import NESTING
-from stator_node.api.admission import Admission
+from stator_node.api.admission import Admission, UnderWay
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc.callers import Callers, Metadata
 from stator_node.api.grpc.contract import OPERATIONS, Operation
-from stator_node.api.grpc.convert import JSON
+from stator_node.api.grpc.held_bytes import GAVE_WAY, OWN_BYTES, Connection, HeldBytes
+from stator_node.api.grpc.intake import Intake
 from stator_node.api.grpc.limits import GrpcLimits
-from stator_node.api.grpc.values import TooManyValues
+from stator_node.api.grpc.unary_messages import SHORT_ANSWER_BYTES_MAX, UnaryMessages
+from stator_node.api.grpc.wire import table_in
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
+from stator_node.api.json_body import TOO_MANY_WAIT
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
-from stator_node.interfaces import (
-    Caller,
-    Executor,
-    Receipt,
-    RefusalCallback,
-    ignore_refusal,
-)
+from stator_node.interfaces import Caller, Executor, Receipt, RefusalCallback, ignore_refusal
 from stator_node.pending import Pending, wait_until_set
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
-REQUEST_ID = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
+REQUEST_ID: Final = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
 
-TOO_MANY_VALUES = "The request holds too many attribute values."
+STOPPING: Final = "This server is stopping; nothing was done"
+TOO_LATE: Final = "The deadline had passed before the request was begun"
+NO_ANSWER: Final = "No answer in time; a write may have happened or may yet"
+NO_ROOM: Final = "Too many large requests are here at once. Nothing was done: try again."
+DROPPED: Final = (
+    "The answer was dropped, because too many are unread. A write has happened: read the answers "
+    "before sending more calls."
+)
 
 log = logging.getLogger(__name__)
 
 
 class DeadlinePassed(Exception):
     """The caller's deadline, or ours, came before the answer. The text says if work had begun."""
+
+
+class Call:
+    """One unary call, from its handing over until gRPC has sent its answer."""
+
+    def __init__(self, operation: Operation, context: Any, connection: Connection) -> None:
+        self.operation = operation
+        self.context = context
+        self.connection = connection
+        self.metadata: Metadata = {}
+        self.receipt = Receipt()
+        self.request = b""
+        self.held_bytes = 0
+        self.under_way: UnderWay = set()  # where admission counts it, once it has begun
+        self.queued_seconds = 0.0
 
 
 class GrpcCalls:
@@ -89,6 +105,9 @@ class GrpcCalls:
         self.is_stopping = False
         self._idle = asyncio.Event()
         self._idle.set()
+        self.held = HeldBytes(self._limits)
+        self._intake = Intake(self.admission)
+        self._messages = {name: UnaryMessages(it, self._limits) for name, it in OPERATIONS.items()}
         self.handlers = {each.method: self._handler(each) for each in OPERATIONS.values()}
 
     async def finish(self, grace_seconds: float) -> None:
@@ -96,136 +115,182 @@ class GrpcCalls:
         await wait_until_set(self._idle, grace_seconds)
 
     def _handler(self, operation: Operation) -> grpc.RpcMethodHandler:
-        async def serve(request: bytes, context: grpc.aio.ServicerContext) -> bytes:
-            return await self._serve(operation, request, context)
+        async def serve(_: object, context: grpc.aio.ServicerContext) -> bytes:
+            return await self._serve(operation, context)
 
+        # The same on the wire as a unary handler, but it reads the request when it chooses.
         # Without (de)serializers gRPC hands over the bytes that were signed.
-        return grpc.unary_unary_rpc_method_handler(serve)
+        return grpc.stream_unary_rpc_method_handler(serve)
 
-    async def _serve(
-        self, operation: Operation, request: bytes, context: grpc.aio.ServicerContext
-    ) -> bytes:
-        metadata, receipt = dict(context.invocation_metadata()), Receipt()
+    async def _serve(self, operation: Operation, context: grpc.aio.ServicerContext) -> bytes:
+        call = Call(operation, context, self.held.enter(context.peer()))
+        context.add_done_callback(partial(self._let_go, call))
         self.requests_under_way += 1
         self._idle.clear()
         try:
-            seconds, peer = context.time_remaining(), context.peer()
-            answer = await self.answer(operation, request, metadata, seconds, peer, receipt)
-            if receipt.request_id:
-                context.set_trailing_metadata(_id_metadata(receipt))
-            return answer
+            await self._receive(call)
+            await self._admit(call)
+            answer = await self._answer(call)
         except DeadlinePassed as passed:
             await context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, str(passed))
-            raise AssertionError("abort raises") from passed
         except DynamoDBError as error:
-            await _refuse(context, operation, metadata, error, receipt)
+            await self._refuse(call, error)
         except Exception:
             # The client learns nothing of our insides; the log learns all.
             log.exception("%s failed", operation.name)
-            failed = InternalServerError("Internal server error")
-            await _refuse(context, operation, metadata, failed, receipt)
+            await self._refuse(call, InternalServerError("Internal server error"))
+        else:
+            self._hold(call, len(answer))
+            if call.receipt.request_id:
+                context.set_trailing_metadata(_id_metadata(call.receipt))
+            return answer
         finally:
+            call.under_way.discard(call)
             self.requests_under_way -= 1
             if self.requests_under_way == 0:
                 self._idle.set()
+        raise AssertionError("abort raises")
 
-    async def answer(
-        self,
-        operation: Operation,
-        request: bytes,
-        metadata: Metadata,
-        remaining_seconds: float | None,
-        peer: str = "",
-        receipt: Receipt | None = None,
-    ) -> bytes:
-        """Authenticate, execute, and give the serialized answer.
+    async def _receive(self, call: Call) -> None:
+        number, task = self._intake.note_call(), asyncio.current_task()
+        assert task is not None
+        async with call.connection.receiving:
+            await self.held.wait_for_room(call.connection)
+            seconds = self._limits.stalled_seconds_max
+            timer = asyncio.get_running_loop().call_later(seconds, self.held.note_stalled, task)
+            try:
+                request = await call.context.read()
+            except asyncio.CancelledError as cancelled:
+                if cancelled.args != (GAVE_WAY,):
+                    raise
+                raise ServiceUnavailable(GAVE_WAY) from None
+            finally:
+                timer.cancel()
+                self.held.note_received(task)
+                self._intake.note_request(number)
+        if not isinstance(request, bytes):
+            raise SerializationException("The call has no request")
+        if len(request) > OWN_BYTES and self.held.is_overdrawn():
+            raise ServiceUnavailable(NO_ROOM)
+        call.request = request
+        self._hold(call, len(request))
 
-        `remaining_seconds` is the time to the caller's deadline, None without one. Raises
-        DynamoDBError, and DeadlinePassed. A deadline that passes while we wait does not undo the
-        work: a write may still happen, as with any network.
+    async def _admit(self, call: Call) -> None:
+        """Return when the call may begin. Raises ThrottlingException."""
+        if (under_way := self.admission.room()) is not None:
+            call.under_way = under_way
+            under_way.add(call)
+            return
+        since = SLOW_REQUESTS.now()
+        decided: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        key = call.operation.name, table_in(call.request), True
+        begin, refuse = partial(_admitted, call, decided), partial(_decide, decided, False)
+        self.admission.enqueue_by(key, len(call.request), begin, refuse)
+        if not await decided:
+            raise ThrottlingException(TOO_MANY_WAIT)
+        call.queued_seconds = SLOW_REQUESTS.now() - since
+
+    async def _answer(self, call: Call) -> bytes:
+        """Authenticate, execute, and return the serialized answer.
+
+        A deadline that passes while we wait does not undo the work, as with any network.
         """
-        if remaining_seconds is not None and remaining_seconds <= 0:
-            raise DeadlinePassed("The deadline had passed before the request was begun")
-        if self.is_stopping:
-            raise ServiceUnavailable("This server is stopping; nothing was done")
-        began = SLOW_REQUESTS.begin()
+        name, began = call.operation.name, SLOW_REQUESTS.begin()
         try:
-            body, caller = self._read(operation, request, metadata, peer, receipt)
+            caller = self._caller_of(call)
+            body = await self._messages[name].read(call.request)
         except DynamoDBError as error:
-            self._turned_away(operation.name, {}, error)
+            self._turned_away(name, {}, error)
             raise
+        if call.context.time_remaining() == 0:
+            raise DeadlinePassed(TOO_LATE)
+        if self.is_stopping:
+            raise ServiceUnavailable(STOPPING)
+        call.request = b""
+        self._hold(call, 0)  # The executor has bounds of its own.
         waiting_since = None
         try:
-            result = self._executor.execute(operation.name, body, caller)
+            result = self._executor.execute(name, body, caller)
             if isinstance(result, Pending):
                 waiting_since = SLOW_REQUESTS.now()
-                result = await _wait_until(result, self._wait_seconds(remaining_seconds))
-            response = operation.response()
-            JSON.into_message(response, orjson.loads(result) if result else {})
-            serialized: bytes = response.SerializeToString()
+                result = await self._wait_for(result, call.under_way)
+            return await self._serialize(call, result)
         finally:  # A call that its client has cancelled is logged too.
-            begun = operation.name, body, 0.0, began, waiting_since
-            SLOW_REQUESTS.end("grpc", begun, sys.exception(), receipt, self._request_id)
-        return serialized
+            begun = name, body, call.queued_seconds, began, waiting_since
+            SLOW_REQUESTS.end("grpc", begun, sys.exception(), call.receipt, self._request_id)
 
-    def _read(
-        self,
-        operation: Operation,
-        request: bytes,
-        metadata: Metadata,
-        peer: str,
-        receipt: Receipt | None,
-    ) -> tuple[dict[str, Any], Caller]:
+    def _caller_of(self, call: Call) -> Caller:
+        operation, request = call.operation, call.request
+        call.metadata = metadata = dict(call.context.invocation_metadata())
         if len(request) > self._limits.request_bytes_max:
             raise RequestEntityTooLargeException
-        origin = self._callers.origin_of(peer, metadata)
-        signer = self._callers.identify(operation.method, request, metadata, origin)
-        caller = replace(signer, receipt=receipt)
+        origin = self._callers.origin_of(call.connection.peer, metadata)
+        caller = self._callers.identify(operation.method, request, metadata, origin, call.receipt)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if self._sample is not None:
             caller = with_trace(caller, metadata.get(TRACEPARENT), self._sample)
         if operation.name not in self._executor.operations:
             raise UnknownOperationException(f"{operation.name} is not served here")
+        return caller
+
+    async def _wait_for(self, pending: Pending[bytes], under_way: UnderWay) -> bytes:
+        """gRPC itself cancels the call at its client's deadline."""
+        loop = asyncio.get_running_loop()
+        ended: asyncio.Future[bool] = loop.create_future()
+        pending.listen(partial(_settled, ended))
+        timer = loop.call_later(self._limits.wait_seconds_max, _decide, ended, False)
         try:
-            return JSON.from_request(_parse(operation, request), self._limits.values_max), caller
-        except TooManyValues:
-            raise RequestEntityTooLargeException(TOO_MANY_VALUES) from None
+            if not await ended:
+                raise DeadlinePassed(NO_ANSWER)
+        finally:
+            timer.cancel()
+            if not pending.done:  # Nobody waits for it any more, but it is still a load.
+                under_way.add(pending)
+                pending.listen(under_way.discard)
+        return pending.result()
 
-    def _wait_seconds(self, remaining_seconds: float | None) -> float:
-        longest = self._limits.wait_seconds_max
-        return longest if remaining_seconds is None else min(remaining_seconds, longest)
+    async def _serialize(self, call: Call, answer: bytes) -> bytes:
+        messages = self._messages[call.operation.name]
+        if len(answer) <= SHORT_ANSWER_BYTES_MAX:
+            return messages.write_short(answer)
+        async with call.connection.converting:
+            if not self.held.has_room(call.connection) or self.held.is_overdrawn():
+                raise InternalServerError(DROPPED)
+            return await messages.write_long(answer)
+
+    async def _refuse(self, call: Call, error: DynamoDBError) -> None:
+        bytes_max = _detail_bytes_max(call.metadata)
+        code, text, details = grpc_errors.pack(error, call.operation.name, bytes_max)
+        call.request = b""
+        self._hold(call, len(details))
+        trailing = (grpc_errors.STATUS_DETAILS, details), *_id_metadata(call.receipt)
+        await call.context.abort(code, text, trailing)
+
+    def _hold(self, call: Call, size: int) -> None:
+        """From now on the call holds so many bytes."""
+        self.held.add(call.connection, size - call.held_bytes)
+        call.held_bytes = size
+
+    def _let_go(self, call: Call, _context: object) -> None:
+        call.context = None  # which refers to this callback
+        self.held.leave(call.connection, call.held_bytes)
 
 
-def _parse(operation: Operation, request: bytes) -> Any:
-    try:
-        return operation.request.FromString(request)
-    except DecodeError as error:
-        if "MaxDepth" in str(error):  # protobuf reads 100 messages deep; only values nest so far.
-            raise ValidationException(NESTING) from error
-        raise SerializationException(str(error)) from error
+def _admitted(call: Call, decided: asyncio.Future[bool], under_way: UnderWay) -> None:
+    if not decided.done():
+        call.under_way = under_way
+        under_way.add(call)
+        decided.set_result(True)
 
 
-async def _wait_until(pending: Pending[bytes], seconds: float) -> bytes:
-    try:
-        async with asyncio.timeout(seconds):
-            return await pending
-    except TimeoutError:
-        raise DeadlinePassed("No answer in time; a write may have happened or may yet") from None
+def _settled(ended: asyncio.Future[bool], _: Pending[bytes]) -> None:
+    _decide(ended, True)
 
 
-async def _refuse(
-    context: grpc.aio.ServicerContext,
-    operation: Operation,
-    metadata: Metadata,
-    error: DynamoDBError,
-    receipt: Receipt,
-) -> NoReturn:
-    bytes_max = _detail_bytes_max(metadata)
-    code, text, details = grpc_errors.pack(error, operation.name, bytes_max)
-    trailing = ((grpc_errors.STATUS_DETAILS, details), *_id_metadata(receipt))
-    await context.abort(code, text, trailing)
-    raise AssertionError("abort raises")
+def _decide(future: asyncio.Future[bool], outcome: bool) -> None:
+    if not future.done():
+        future.set_result(outcome)
 
 
 def _id_metadata(receipt: Receipt) -> tuple[tuple[str, str], ...]:

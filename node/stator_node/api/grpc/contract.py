@@ -1,7 +1,7 @@
 """The operations of proto/stator/v1/data.proto, and where it differs from DynamoDB's JSON.
 
-`OPERATIONS` is read from the contract, so a new call there is served by `calls.py` and known to
-the client without a line here.
+`OPERATIONS` is read from the contract, so a new call there is served by `calls.py` without a line
+here.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from google.protobuf import message_factory
+from google.protobuf.descriptor import EnumDescriptor, FieldDescriptor
 from google.protobuf.message import Message
 
 from stator_node.api.generated.stator.v1 import data_pb2
@@ -42,39 +43,15 @@ ALWAYS_PRESENT: dict[str, dict[str, type]] = {
     "DeleteRequest": {"Key": dict},
 }
 
-# A value that contains itself has a path of hundreds of steps.
-PATH_CHARACTERS_MAX = 300
-
-
-class NotInContract(ValueError):
-    """A request has a member or a value that the gRPC contract has no place for.
-
-    The text begins with the path of that value, such as `PutItemRequest.Item['Year'].N`.
-    """
-
-    _path = ""
-
-    def under(self, step: str) -> NotInContract:
-        """Put the step that led to the wrong value in front of its path, and return this error."""
-        self._path = step + self._path
-        return self
-
-    def __str__(self) -> str:
-        path = self._path
-        if len(path) > PATH_CHARACTERS_MAX:
-            path = f"{path[: PATH_CHARACTERS_MAX // 2]}…{path[-PATH_CHARACTERS_MAX // 2 :]}"
-        return f"{path}: {super().__str__()}" if path else super().__str__()
-
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One operation of the contract: its messages, and whether repeating it changes nothing."""
+    """One operation of the contract, with its messages."""
 
     name: str
     method: str  # the path of the call: /stator.v1.DynamoDB/PutItem
     request: type[Message]
     response: type[Message]
-    repeatable: bool
 
 
 OPERATIONS: dict[str, Operation] = {
@@ -83,8 +60,17 @@ OPERATIONS: dict[str, Operation] = {
         method=f"/{SERVICE.full_name}/{method.name}",
         request=message_factory.GetMessageClass(method.input_type),
         response=message_factory.GetMessageClass(method.output_type),
-        # The contract says it as `idempotency_level`; 0 is unknown.
-        repeatable=method.GetOptions().idempotency_level != 0,
     )
     for method in SERVICE.methods
 }
+
+
+def is_map(member: FieldDescriptor) -> bool:
+    kind = member.message_type
+    return kind is not None and bool(kind.GetOptions().map_entry)
+
+
+def enum_names(enum: EnumDescriptor) -> dict[int, str]:
+    """DynamoDB's names by number, without UNSPECIFIED and the prefix that protobuf asks for."""
+    prefix = enum.values_by_number[0].name.removesuffix("UNSPECIFIED")
+    return {value.number: value.name.removeprefix(prefix) for value in enum.values if value.number}

@@ -20,7 +20,7 @@ from google.rpc import error_details_pb2, status_pb2
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_node.api.generated.stator.v1 import data_pb2
-from stator_node.api.grpc.convert import JSON
+from stator_node.api.grpc.writers import attribute_map
 
 DOMAIN = "dynamodb.stator.dev"  # of google.rpc.ErrorInfo: whose `reason` it is
 STATUS_DETAILS = "grpc-status-details-bin"  # the trailing metadata that gRPC keeps for rich errors
@@ -170,7 +170,8 @@ def _detail(error: DynamoDBError, bytes_max: int) -> data_pb2.DynamoDBErrorDetai
     for holder, told in zip(holders, (members, *reasons), strict=True):
         if told.get("Item") is None:
             continue
-        JSON.into_message(holder.item, {"attributes": told["Item"]})
+        holder.item.SetInParent()
+        holder.item.MergeFromString(attribute_map(told["Item"]))
         room -= holder.item.ByteSize() + ITEM_FRAME_BYTES
         if room < 0:
             holder.ClearField("item")

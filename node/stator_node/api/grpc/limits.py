@@ -16,8 +16,12 @@ class GrpcLimits:
     # As `json_body.BODY_TOKENS_MAX`: a legal item of the smallest values has half of that.
     # Actions and names count too, and have the last thousands.
     values_max: int = 430_000
+    values_without_items_max: int = 50_000  # likewise, for the operations that carry no items
     metadata_bytes_max: int = 16_384  # as the HTTP server's header block
-    requests_max: int = 1_024  # under way at once; more are answered RESOURCE_EXHAUSTED by gRPC
+    # Calls that gRPC has not handed over yet. It cancels further ones, so this is far more than
+    # admission lets wait.
+    backlog_max: int = 65_536
+    watchers_max: int = 10_000  # open calls of health and reflection
     streams_per_connection_max: int = 1_024
     wait_seconds_max: float = 60.0  # for requests that come without a deadline
     ping_seconds_min: float = 10.0  # a client that pings more often is told to calm down and leave
@@ -37,7 +41,7 @@ class GrpcLimits:
     stream_stop_seconds: float = 1.0  # the same, from the server's stop
     stream_request_bytes_max: int = 8 * 1_048_576  # With more unanswered, a stream is not read.
     lane_bytes_max: int = 100 * 1_048_576  # that one lane reserves for answers: 256 items
-    held_bytes_max: int = 256 * 1_048_576  # by all streams together
+    held_bytes_max: int = 256 * 1_048_576  # by all streams together, and by all unary calls
     unread_seconds_max: float = 30.0  # that one message may wait for its client
     stalled_seconds_max: float = 3.0  # the same, while the streams have used up their memory
 
@@ -60,6 +64,12 @@ class GrpcLimits:
             ("grpc.max_connection_age_ms", _ms(self.age_seconds_max)),
             ("grpc.max_connection_age_grace_ms", _ms(self.age_grace_seconds)),
             ("grpc.max_allowed_incoming_connections", open_files.grpc_connections_max()),
+            ("grpc.server.max_pending_requests", self.backlog_max),
+            ("grpc.server.max_pending_requests_hard_limit", self.backlog_max),
+            ("grpc.server_max_unrequested_time_in_server", int(self.age_seconds_max) + 1),
+            # Otherwise gRPC takes 4 MB of each call before anybody has asked for its request.
+            ("grpc.http2.bdp_probe", 0),
+            ("grpc.enable_channelz", 0),  # Nothing serves its counts.
             # Two servers that share a port by accident would each get half of the requests.
             ("grpc.so_reuseport", 0),
         ]

@@ -46,9 +46,7 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
     async def start(self, host: str, port: int) -> int:
         """Listen, and return the port. Port 0 takes a free one. Raises OSError if it is taken."""
         assert self._server is None
-        server = grpc.aio.server(
-            options=self._limits.options(), maximum_concurrent_rpcs=self._limits.requests_max
-        )
+        server = grpc.aio.server(options=self._limits.options())
         server.add_generic_rpc_handlers((self,))
         first, *others = listening.hosts_of(host)
         bound = self._listen(server, host_and_port(first, port))

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
 
 import grpc
@@ -24,12 +25,15 @@ from stator_node.api.trace_context import Sample
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
 
 SERVICE_NAMES = SERVICE.full_name, stream_wire.SERVICE_NAME
+TOO_MANY_WATCHERS = "Too many calls of health and reflection are open: close some, or use Check"
 
 
 class _StandardServices:
     """gRPC's health and reflection. Their generated code takes this for a server."""
 
-    def __init__(self, servicer: health.aio.HealthServicer) -> None:
+    def __init__(self, servicer: health.aio.HealthServicer, watchers_max: int) -> None:
+        self._watchers_max = watchers_max
+        self._watchers: set[asyncio.Task[object]] = set()  # calls that stay open
         self._handlers: list[grpc.GenericRpcHandler] = []
         health_pb2_grpc.add_HealthServicer_to_server(servicer, self)
         names = *SERVICE_NAMES, health.SERVICE_NAME, reflection.SERVICE_NAME
@@ -43,7 +47,21 @@ class _StandardServices:
         """Do nothing, because these are the same handlers again."""
 
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
-        return next(filter(None, (each.service(details) for each in self._handlers)), None)
+        """gRPC asks this in the task of the call."""
+        handler = next(filter(None, (each.service(details) for each in self._handlers)), None)
+        if handler is None or not handler.response_streaming:
+            return handler
+        if len(self._watchers) >= self._watchers_max:
+            return grpc.stream_stream_rpc_method_handler(_refuse_watcher)
+        task = asyncio.current_task()
+        assert task is not None
+        self._watchers.add(task)
+        task.add_done_callback(self._watchers.discard)
+        return handler
+
+
+async def _refuse_watcher(_: object, context: grpc.aio.ServicerContext) -> None:
+    await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, TOO_MANY_WATCHERS)
 
 
 class GrpcServices:
@@ -74,7 +92,7 @@ class GrpcServices:
         gateway = Gateway(executor, admission, clock, limits, sample, turned_away)
         self.streams = CallStreams(gateway, callers)
         self._health = health.aio.HealthServicer()
-        self._standard = _StandardServices(self._health)
+        self._standard = _StandardServices(self._health, limits.watchers_max)
         self._handlers = {**self.calls.handlers, stream_wire.METHOD: self.streams.handler}
 
     async def announce(self) -> None:

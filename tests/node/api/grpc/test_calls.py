@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -12,22 +13,21 @@ import grpc.aio
 import pytest
 
 from stator_core import errors
+from stator_node.api import admission
 from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc import signature as grpc_signature
-from stator_node.api.grpc.callers import Callers
-from stator_node.api.grpc.calls import DeadlinePassed, GrpcCalls
 from stator_node.api.grpc.contract import OPERATIONS
-from stator_node.api.grpc.convert import JSON
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support.api.grpc_calls import call, item, refusal, serve, until
-from support.api.grpc_errors import unpack
-from support.api.small_table import TABLE, SmallTable
+from support.api.grpc_errors import error_of, unpack
+from support.api.small_table import TABLE, SmallTable, running_endpoint
+from support.api.unary_json import serialized
 
 # ---------------------------------------------------------------------------------------- answers
 
@@ -204,9 +204,8 @@ def test_an_item_too_deep_for_protobuf_is_refused_in_dynamodbs_words() -> None:
         value: dict[str, Any] = {"S": "x"}
         for _ in range(60):
             value = {"M": {"a": value}}
-        deep = data_pb2.PutItemRequest()
-        JSON.into_message(deep, {"TableName": TABLE, "Item": {"deep": value}})
-        error = await refusal(call(channel, "PutItem", deep))
+        deep = serialized(data_pb2.PutItemRequest, {"TableName": TABLE, "Item": {"deep": value}})
+        error = await refusal(channel.unary_unary(OPERATIONS["PutItem"].method)(deep))
         assert error.code() is grpc.StatusCode.INVALID_ARGUMENT
         assert (error.details() or "").startswith("Nesting Levels have exceeded supported limits")
 
@@ -232,24 +231,19 @@ def test_with_access_keys_only_signed_calls_are_believed() -> None:
     table = SmallTable()
     key = AccessKey("AKID", "secret")
     clock = ManualClock()
-    endpoint = GrpcCalls(
-        table, Callers(AccessKeys({"AKID": key}), clock, account="1", region="eu-north-1")
-    )
-    operation = OPERATIONS["DescribeLimits"]
+    signed = grpc_signature.sign(key, OPERATIONS["DescribeLimits"].method, b"", clock.now())
 
-    async def answer(metadata: dict[str, Any]) -> bytes:
-        return await endpoint.answer(operation, b"", metadata, None)
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        await call(channel, "DescribeLimits", metadata=signed)
+        unsigned = await refusal(call(channel, "DescribeLimits"))
+        assert type(error_of(unsigned)) is errors.MissingAuthenticationTokenException
+        clock.advance(1_000)
+        late = await refusal(call(channel, "DescribeLimits", metadata=signed))
+        assert type(error_of(late)) is errors.InvalidSignatureException
 
-    signed = dict(grpc_signature.sign(key, operation.method, b"", clock.now()))
-    asyncio.run(answer(signed))
-    assert table.asked == [("DescribeLimits", {}, Caller("AKID", "1", "eu-north-1"))]
-
-    with pytest.raises(errors.MissingAuthenticationTokenException):
-        asyncio.run(answer({}))
-    clock.advance(1_000)
-    with pytest.raises(errors.InvalidSignatureException):
-        asyncio.run(answer(signed))
-    assert len(table.asked) == 1, "a refused request is not executed"
+    serve(table, scenario, AccessKeys({"AKID": key}), clock=clock)
+    ((_, _, caller),) = table.asked  # A refused request is not executed.
+    assert replace(caller, endpoint="") == Caller("AKID", "000000000000", "us-east-1")
 
 
 def test_an_unauthenticated_client_is_refused_before_the_request_is_read() -> None:
@@ -276,17 +270,17 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
     path.write_text("AKIAOTHER other\n")
     clock = ManualClock()
     table = SmallTable()
-    endpoint = GrpcCalls(table, Callers(AccessKeys.from_file(path), clock, account="1", region="r"))
-    operation = OPERATIONS["DescribeLimits"]
-    signed = dict(
-        grpc_signature.sign(AccessKey("AKID", "secret"), operation.method, b"", clock.now())
-    )
-    with pytest.raises(errors.UnrecognizedClientException):
-        asyncio.run(endpoint.answer(operation, b"", signed, None))
+    method = OPERATIONS["DescribeLimits"].method
+    signed = grpc_signature.sign(AccessKey("AKID", "secret"), method, b"", clock.now())
 
-    path.write_text("AKID secret\n")
-    clock.advance(2)
-    asyncio.run(endpoint.answer(operation, b"", signed, None))
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        error = await refusal(call(channel, "DescribeLimits", metadata=signed))
+        assert type(error_of(error)) is errors.UnrecognizedClientException
+        path.write_text("AKID secret\n")
+        clock.advance(2)
+        await call(channel, "DescribeLimits", metadata=signed)
+
+    serve(table, scenario, AccessKeys.from_file(path), clock=clock)
     assert len(table.asked) == 1
 
 
@@ -295,11 +289,19 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
 
 def test_a_request_whose_deadline_passed_is_not_begun() -> None:
     table = SmallTable()
-    endpoint = GrpcCalls(
-        table, Callers(AccessKeys.any_key(), ManualClock(), account="1", region="r")
-    )
-    with pytest.raises(DeadlinePassed):
-        asyncio.run(endpoint.answer(OPERATIONS["DescribeLimits"], b"", {}, 0.0))
+
+    class Frozen(ManualClock):
+        def monotonic(self):
+            time.sleep(0.15)  # while the caller is identified
+            return super().monotonic()
+
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
+        await channel.channel_ready()
+        error = await refusal(call(channel, "DescribeLimits", timeout=0.2))
+        assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
+        await until(lambda: endpoint.load_services().calls.requests_under_way == 0)
+
+    serve(table, scenario, clock=Frozen())
     assert table.asked == []
 
 
@@ -325,6 +327,73 @@ def test_a_wait_without_a_deadline_ends_too() -> None:
         assert "a write may have happened" in (error.details() or "")
 
     serve(table, scenario, limits=GrpcLimits(wait_seconds_max=0.05))
+
+
+# --------------------------------------------------------------------------------------- admission
+
+
+def get(table_name: str) -> data_pb2.GetItemRequest:
+    return data_pb2.GetItemRequest(table_name=table_name, key=item("a"))
+
+
+def test_calls_wait_by_table_and_those_beyond_get_https_refusal(monkeypatch) -> None:
+    monkeypatch.setattr(admission, "UNDER_WAY_MAX", 1)
+    monkeypatch.setattr(admission, "WAITING_MAX", 1)
+    monkeypatch.setattr(admission, "TICK_SECONDS", 1_000)
+    table, stuck = SmallTable(), Pending()
+    table.later += [stuck, stuck]
+
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
+        queues, taken = endpoint.load_services().calls.admission, []
+        for count in (1, 2, 3):  # at once, from the queue, and not yet
+            taken.append(call(channel, "GetItem", get("Flood")))
+            await until(lambda count=count: len(table.asked) == min(count, 2))
+        await until(lambda: queues.waiting == 1)
+        error = await refusal(call(channel, "GetItem", get("Flood")))
+        assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
+        assert type(error_of(error)) is errors.ThrottlingException
+        assert (queues.waiting, queues.shed, len(table.asked)) == (1, 1, 2)
+        await call(channel, "GetItem", get("Other"))
+        stuck.resolve(b"{}")
+        await asyncio.gather(*taken)
+
+    serve(table, scenario)
+
+
+def test_a_cancelled_call_counts_as_a_load_until_the_executor_has_ended() -> None:
+    table, stuck = SmallTable(), Pending()
+    table.later.append(stuck)
+
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
+        calls, waiting = endpoint.load_services().calls, call(channel, "DescribeLimits")
+        await until(lambda: table.asked)
+        waiting.cancel()
+        await until(lambda: calls.requests_under_way == 0)
+        assert len(calls.admission.room()) == 1
+        stuck.resolve(b"{}")
+        assert len(calls.admission.room()) == 0
+
+    serve(table, scenario)
+
+
+@pytest.mark.long
+def test_four_thousand_calls_at_once_are_all_served() -> None:
+    table, stuck = SmallTable(), Pending()
+    table.later += [stuck] * 4_000
+
+    async def run() -> None:
+        async with running_endpoint(table) as (endpoint, address):
+            own = [("grpc.use_local_subchannel_pool", 1)]
+            channels = [grpc.aio.insecure_channel(address, own) for _ in range(4)]
+            answers = [call(channel, "DescribeLimits") for channel in channels * 1_000]
+            calls = endpoint.load_services().calls
+            await until(lambda: calls.requests_under_way == 4_000 or answers[-1].done())
+            stuck.resolve(b"{}")
+            await asyncio.gather(*answers)
+            await asyncio.gather(*(channel.close() for channel in channels))
+
+    asyncio.run(run())
+    assert len(table.asked) == 4_000
 
 
 def resolved(value: bytes) -> Pending[bytes]:

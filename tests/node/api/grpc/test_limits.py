@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+
 import grpc
 import grpc.aio
+from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.server import GrpcServer
-from stator_node.pending import Pending
-from support.api.grpc_calls import call, item, refusal, serve, until
+from support.api.grpc_calls import call, item, refusal, serve
 from support.api.small_table import TABLE, SmallTable
 
 
@@ -48,21 +50,22 @@ def test_sixteen_megabytes_are_a_request() -> None:
     assert len(table.asked) == 1
 
 
-def test_more_requests_at_once_than_the_limit_are_refused() -> None:
-    table = SmallTable()
-    pending: Pending[bytes] = Pending()
-    table.later.append(pending)
-
+def test_health_watchers_are_bounded_and_take_nothing_from_calls() -> None:
     async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
-        waiting = call(channel, "DescribeLimits")
-        await until(lambda: table.asked)
-        error = await refusal(call(channel, "DescribeLimits"))
+        health, asked = health_pb2_grpc.HealthStub(channel), health_pb2.HealthCheckRequest()
+        first, second = health.Watch(asked), health.Watch(asked)
+        await first.read()
+        await second.read()
+        error = await refusal(health.Watch(asked).read())
         assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
-        pending.resolve(b"{}")
-        await waiting
+        await health.Check(asked)
+        await call(channel, "DescribeLimits")
+        first.cancel()
+        while True:  # until the server has seen that
+            with contextlib.suppress(grpc.aio.AioRpcError):
+                return await health.Watch(asked).read()
 
-    serve(table, scenario, limits=GrpcLimits(requests_max=1))
-    assert len(table.asked) == 1
+    serve(SmallTable(), scenario, limits=GrpcLimits(watchers_max=2))
 
 
 def test_metadata_over_the_limit_is_refused() -> None:

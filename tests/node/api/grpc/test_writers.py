@@ -1,8 +1,8 @@
-"""Conversion is lossless both ways, and what cannot be said is refused."""
+"""What the contract can say is written so that protobuf parses it, and is read back unchanged."""
 
 from __future__ import annotations
 
-import datetime as dt
+import base64
 from typing import Any
 
 import pytest
@@ -12,9 +12,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_node.api.generated.stator.v1 import data_pb2
-from stator_node.api.grpc.contract import ALWAYS_PRESENT, OPERATIONS, TRANSPARENT, NotInContract
-from stator_node.api.grpc.convert import JSON, PYTHON, Converter
-from stator_node.api.grpc.values import base64_from_binary
+from stator_node.api.grpc.contract import ALWAYS_PRESENT, OPERATIONS, TRANSPARENT
+from support.api.unary_json import members_of, serialized
 
 UTF8 = st.text(st.characters(codec="utf-8"), max_size=5)
 NAMES = st.text(st.characters(codec="utf-8"), min_size=1, max_size=3)
@@ -99,18 +98,8 @@ class Dicts:
 
 
 MILLISECONDS = st.integers(0, 4_102_444_800_000)
-REPRESENTATIONS = {
-    "json": (
-        JSON,
-        Dicts(
-            st.binary(max_size=5).map(base64_from_binary), MILLISECONDS.map(lambda ms: ms / 1000)
-        ),
-    ),
-    "python": (
-        PYTHON,
-        Dicts(st.binary(max_size=5), st.datetimes(timezones=st.just(dt.UTC))),
-    ),
-}
+BINARY = st.binary(max_size=5).map(lambda value: base64.b64encode(value).decode())
+DICTS = Dicts(BINARY, MILLISECONDS.map(lambda ms: ms / 1000))
 MESSAGES = {
     message.DESCRIPTOR.name: message
     for operation in OPERATIONS.values()
@@ -120,22 +109,24 @@ MESSAGES = {
 # ------------------------------------------------------------------------------------ round trips
 
 
-@pytest.mark.parametrize("representation", REPRESENTATIONS)
 @given(data=st.data())
-def test_whatever_the_contract_can_say_returns_unchanged(
-    representation: str, data: st.DataObject
-) -> None:
-    converter, dicts = REPRESENTATIONS[representation]
+def test_whatever_the_contract_can_say_returns_unchanged(data: st.DataObject) -> None:
     message = MESSAGES[data.draw(st.sampled_from(sorted(MESSAGES)))]
-    members = data.draw(dicts.of_message(message.DESCRIPTOR))
+    members = data.draw(DICTS.of_message(message.DESCRIPTOR))
 
-    assert through_the_wire(converter, message, members) == members
+    assert through_the_wire(message, members) == members
 
 
-def through_the_wire(converter: Converter, cls: Any, members: dict[str, Any]) -> dict[str, Any]:
-    message = cls()
-    converter.into_message(message, members)
-    return converter.from_message(cls.FromString(message.SerializeToString()))
+def through_the_wire(cls: Any, members: dict[str, Any]) -> dict[str, Any]:
+    return members_of(cls.FromString(serialized(cls, members)))
+
+
+@pytest.mark.parametrize("length", [0, 118, 127, 128, 16_383, 16_384, 2_097_152])
+def test_a_length_of_any_number_of_bytes_is_written_as_protobuf_does(length: int) -> None:
+    text = "x" * length
+    item = data_pb2.AttributeMap(attributes={text: data_pb2.AttributeValue(s=text)})
+    written = serialized(data_pb2.GetItemResponse, {"Item": {text: {"S": text}}})
+    assert written == data_pb2.GetItemResponse(item=item).SerializeToString()
 
 
 @given(name=st.sampled_from(sorted(MESSAGES)), received=st.binary(max_size=200))
@@ -144,24 +135,24 @@ def test_any_bytes_are_a_request_or_a_decode_error(name: str, received: bytes) -
         message = MESSAGES[name].FromString(received)
     except DecodeError:
         return
-    assert isinstance(JSON.from_message(message), dict)
+    assert isinstance(members_of(message), dict)
 
 
 def test_an_absent_item_and_an_empty_item_stay_apart() -> None:
     response = OPERATIONS["GetItem"].response
 
-    assert through_the_wire(JSON, response, {}) == {}
-    assert through_the_wire(JSON, response, {"Item": {}}) == {"Item": {}}
+    assert through_the_wire(response, {}) == {}
+    assert through_the_wire(response, {"Item": {}}) == {"Item": {}}
 
 
 def test_an_empty_answer_still_has_its_lists() -> None:
-    assert JSON.from_message(OPERATIONS["Query"].response()) == {"Items": []}
-    assert JSON.from_message(OPERATIONS["BatchWriteItem"].response()) == {"UnprocessedItems": {}}
+    assert members_of(OPERATIONS["Query"].response()) == {"Items": []}
+    assert members_of(OPERATIONS["BatchWriteItem"].response()) == {"UnprocessedItems": {}}
 
 
 def test_null_is_absent() -> None:
     members = {"TableName": "t", "Key": None}
-    assert through_the_wire(PYTHON, OPERATIONS["GetItem"].request, members) == {"TableName": "t"}
+    assert through_the_wire(OPERATIONS["GetItem"].request, members) == {"TableName": "t"}
 
 
 def test_the_deepest_legal_item_fits_into_the_deepest_message() -> None:
@@ -172,7 +163,7 @@ def test_the_deepest_legal_item_fits_into_the_deepest_message() -> None:
         for _ in range(levels):
             value = {"M": {"a": value}}
         members = {"RequestItems": {"t": [{"PutRequest": {"Item": {"a": value}}}]}}
-        assert through_the_wire(JSON, cls, members) == members
+        assert through_the_wire(cls, members) == members
 
 
 # ------------------------------------------------------------------------------ what is not said
@@ -181,57 +172,12 @@ def test_the_deepest_legal_item_fits_into_the_deepest_message() -> None:
 def test_an_unknown_enum_number_reaches_the_core_as_text_and_zero_as_nothing() -> None:
     request = OPERATIONS["PutItem"].request()
     request.return_values = 99
-    assert JSON.from_message(request) == {"ReturnValues": "99"}
+    assert members_of(request) == {"ReturnValues": "99"}
     request.return_values = 0
-    assert JSON.from_message(request) == {}
+    assert members_of(request) == {}
 
 
 def test_an_answer_with_members_the_contract_lacks_loses_only_those() -> None:
     members = {"Table": {"TableName": "t", "TableStatus": "NEW_STATUS", "Replicas": [{}]}}
     response = OPERATIONS["DescribeTable"].response
-    assert through_the_wire(JSON, response, members) == {"Table": {"TableName": "t"}}
-
-
-@pytest.mark.parametrize(
-    "operation,members,message",
-    [
-        ("PutItem", {"Expected": {}}, "PutItemRequest has no member 'Expected'"),
-        ("PutItem", {"ReturnValues": "all"}, "'all' is not one of: NONE, ALL_OLD"),
-        ("PutItem", {"TableName": 5}, "PutItemRequest.TableName"),
-        ("PutItem", {"Item": [1]}, "a map of attributes must be a dict, not list"),
-        ("PutItem", {"Item": {"a": "b"}}, "an attribute value must be a dict, not str"),
-        ("PutItem", {"Item": {"a": {"X": "b"}}}, "AttributeValue has no member 'X'"),
-        ("PutItem", {"Item": {"a": {"S": "b", "N": "1"}}}, "AttributeValue takes one member"),
-        ("PutItem", {"Item": {"a": {"SS": "abc"}}}, "a list is due, not str"),
-        ("PutItem", {"Item": {"a": {"B": 5}}}, "binary must be bytes, not int"),
-        ("PutItem", {"Item": {"a": {"N": 5}}}, "PutItemRequest.Item"),
-        ("UntagResource", {"TagKeys": "abc"}, "a list is due, not str"),
-        ("BatchGetItem", {"RequestItems": {"t": ["a"]}}, "KeysAndAttributes must be a dict"),
-        ("GetItem", {"ConsistentRead": 2**63}, "GetItemRequest.ConsistentRead"),
-    ],
-)
-def test_a_dict_that_the_contract_cannot_say_is_refused_with_its_place(
-    operation: str, members: dict[str, Any], message: str
-) -> None:
-    with pytest.raises(NotInContract) as refused:
-        PYTHON.into_message(OPERATIONS[operation].request(), members)
-    assert message in str(refused.value)
-
-
-def test_nobody_sees_a_plan_that_is_half_made() -> None:
-    """Clients of several threads share a converter; here the second comes amid the first call."""
-    first, second = data_pb2.GetItemRequest(), data_pb2.GetItemRequest()
-    waiting = [second]
-
-    class Interrupted(Converter):
-        def _put(self, member):
-            if waiting:
-                self.into_message(waiting.pop(), {"ConsistentRead": True})
-            return super()._put(member)
-
-    converter = Interrupted(
-        binary_in=None, binary_out=None, time_in=None, time_out=None, strict=True
-    )
-    converter.into_message(first, {"ConsistentRead": True})
-
-    assert first.consistent_read and second.consistent_read
+    assert through_the_wire(response, members) == {"Table": {"TableName": "t"}}
