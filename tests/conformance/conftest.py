@@ -5,7 +5,7 @@ make than most tests run. The tables are deleted when the module is done.
 
 On the tests' own server the clients here sign as a user with a policy, so each request is checked.
 With `--zones 3` their reads wait until every replica and index has the writes before them.
-With `--through-client` Stator's Python client sends their calls.
+With `--through-client`, Stator's Python client sends the calls of every client of boto3.
 """
 
 from __future__ import annotations
@@ -20,13 +20,12 @@ from typing import Any
 
 import pytest
 
-from stator_node.client import BlockingClient, RetryPolicy
 from support import blackbox
 from support.access.access_policies import watched_key
 from support.api.control_plane import ControlPlane
 from support.api.item_table import ItemTable
 from support.api.replicas_in_step import ReplicasInStep
-from support.api.through_client import send_through
+from support.api.through_client import ThroughClient
 
 MakeTable = Callable[..., ItemTable]
 InStep = Callable[[Any], None]
@@ -39,28 +38,36 @@ PRICES_OF_READS = (
     "test_the_shapes_of_the_answer[GetItem]",
     "test_each_table_has_its_own_consistency",
 )
-ABOUT_HTTP = ("test_wire_protocol.py", "test_signatures.py", "test_the_endpoint_is_the_address")
+# `--through-client` leaves these out.
+ABOUT_HTTP = ("test_wire_protocol", "test_signatures", "_and_grpc_agree", "test_the_endpoint_is")
 
 numbers = itertools.count()
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """`--zones 3` and `--cached` leave out the tests that start servers of their own.
-
-    So does `--through-client`, and also those that are about HTTP or have no client of boto3.
-    """
-    is_cached, is_through_client = map(config.getoption, ("--cached", "--through-client"))
+    """`--zones 3` and `--cached` leave out the tests that start servers of their own."""
+    is_cached = config.getoption("--cached")
+    needs_our_server = config.getoption("--zones") == "3" or is_cached
+    unfit = PRICES_OF_READS if is_cached else ()
+    if config.getoption("--through-client"):
+        unfit += ABOUT_HTTP
 
     def is_left_out(item: pytest.Item) -> bool:
-        fixtures = set(getattr(item, "fixturenames", ()))
-        prices_a_hit = is_cached and any(each in item.nodeid for each in PRICES_OF_READS)
-        is_about_http = any(words in item.nodeid for words in ABOUT_HTTP)
-        needs_http = is_about_http or not fixtures & {"client", "streams"}
-        return prices_a_hit or (is_through_client and needs_http) or "url" not in fixtures
+        if needs_our_server and "url" not in getattr(item, "fixturenames", ()):
+            return True
+        return any(words in item.nodeid for words in unfit)
 
-    if config.getoption("--zones") == "3" or is_cached or is_through_client:
+    if needs_our_server or unfit:
         config.hook.pytest_deselected(items=[item for item in items if is_left_out(item)])
         items[:] = [item for item in items if not is_left_out(item)]
+
+
+@pytest.fixture(scope="session", autouse=True)
+def through_client(request: pytest.FixtureRequest) -> Iterator[None]:
+    with closing(ThroughClient()) as rerouting:
+        if request.config.getoption("--through-client"):
+            rerouting.begin()
+        yield
 
 
 @pytest.fixture(scope="session")
@@ -80,29 +87,16 @@ def in_step(request: pytest.FixtureRequest, url: str, server_folder: Path) -> It
 
 
 @pytest.fixture(scope="session")
-def reroute(request: pytest.FixtureRequest, user_key: Any, server_folder: Path) -> Iterator[Any]:
-    """With `--through-client`, makes a client of boto3 hand its calls to the Python client."""
-    if not request.config.getoption("--through-client"):
-        yield lambda _: None
-        return
-    target = f"127.0.0.1:{blackbox.READY.search((server_folder / 'log').read_text())[2]}"
-    with BlockingClient(target, *user_key, tls=False, retry=RetryPolicy(attempts_max=1)) as ours:
-        yield lambda made: send_through(ours, made)
-
-
-@pytest.fixture(scope="session")
-def client(url: str, user_key: tuple[str, ...], in_step: InStep, reroute: Any) -> Iterator[Any]:
+def client(url: str, user_key: tuple[str, ...], in_step: InStep) -> Iterator[Any]:
     with closing(blackbox.boto3_client(url, *user_key)) as made:
         in_step(made)
-        reroute(made)
         yield made
 
 
 @pytest.fixture(scope="session")
-def streams(url: str, user_key: tuple[str, ...], in_step: InStep, reroute: Any) -> Iterator[Any]:
+def streams(url: str, user_key: tuple[str, ...], in_step: InStep) -> Iterator[Any]:
     with closing(blackbox.boto3_streams(url, *user_key)) as made:
         in_step(made)
-        reroute(made)
         yield made
 
 

@@ -125,6 +125,8 @@ class Server:
 class Stator(Server):
     """`stator local` on free ports, its data in `folder/data` unless told otherwise."""
 
+    grpc_ports: dict[str, int] = {}  # of all that were started, by their URLs
+
     def __init__(self, folder: Path, *options: str, data: Path | None = None) -> None:
         command = [str(STATOR), "local", "--folder", str(data or folder / "data")]
         super().__init__([*command, "--port", "0", "--grpc-port", "0", *options], folder)
@@ -133,6 +135,7 @@ class Stator(Server):
     def is_ready(self) -> bool:
         if ready := READY.search(self.written):
             self.port, self.grpc_port = int(ready.group(1)), int(ready.group(2))
+            self.grpc_ports[self.url] = self.grpc_port
         return ready is not None
 
     @property

@@ -21,7 +21,7 @@ from stator_node.client.batches import (
     identity_of,
     write_batch,
 )
-from stator_node.client.checks import checked_item
+from stator_node.client.checks import checked_item, checked_list
 from stator_node.client.codec import json_of
 from stator_node.client.plain import from_item, to_item
 from stator_node.client.plans import AsyncCall, BlockingCall, Call, Plan
@@ -55,7 +55,7 @@ class _Writer:
 
     def __init__(self, table_name: str, key_names: Sequence[str] | None, *, is_plain: bool) -> None:
         self._table_name = table_name
-        self._key_names = tuple(key_names or ())
+        self._key_names = tuple(checked_list(str, key_names or (), "a list of key names"))
         self._is_plain = is_plain
         self._is_open = False
         self._queue = WriteQueue()

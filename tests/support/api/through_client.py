@@ -1,29 +1,54 @@
-"""Has Stator's Python client send the calls of a client of boto3, and checks its answers' types."""
+"""Has Stator's Python client send the calls of boto3's clients, and checks its answers' types."""
 
 from __future__ import annotations
 
 import functools
 from typing import Literal, get_args, get_origin
 
+import boto3
 from botocore import xform_name
 from botocore.awsrequest import AWSResponse
 from typing_extensions import get_type_hints, is_typeddict
 
 from stator_core.errors import DynamoDBError
-from stator_node.client import NotInContract, types
+from stator_node.client import BlockingClient, NotInContract, RetryPolicy, types
+from support.blackbox import Stator
 
 members_of = functools.cache(get_type_hints)
 
 
-def send_through(ours, boto3_client):
-    """What `ours` refuses to send goes by HTTP, where the server must refuse it too."""
+class ThroughClient:
+    """What the client refuses to send goes by HTTP, where the server must refuse it too.
 
-    def keep(params, context, **_):
-        context["members"] = dict(params)  # before botocore adds a token
+    So do calls to a cache or over TLS.
+    """
 
-    def send(model, context, **_):
+    def __init__(self):
+        self._clients = {}
+
+    def begin(self):
+        """Reroute the clients of boto3 that are made from now on."""
+        boto3.setup_default_session()
+        events = boto3.DEFAULT_SESSION.events
+        for service in ("dynamodb", "dynamodb-streams"):
+            events.register(f"before-parameter-build.{service}", self._keep)
+            events.register(f"before-call.{service}", self._send)
+            events.register(f"after-call.{service}", self._confirm)
+
+    def close(self):
+        for client in self._clients.values():
+            client.close()
+
+    def _keep(self, params, context, **_):
+        context["members"] = params
+
+    def _send(self, model, params, request_signer, context, **_):
+        port = Stator.grpc_ports.get(params["url"].rstrip("/"))
+        if port is None:
+            return None
+        client = self._client(port, request_signer._credentials)
         try:
-            status, answer = 200, getattr(ours, xform_name(model.name))(**context["members"])
+            status, answer = 200, getattr(client, xform_name(model.name))(**context["members"])
             check_type(answer, getattr(types, f"{model.name}Response"), model.name)
         except NotInContract as refusal:
             context["refusal"] = refusal
@@ -34,13 +59,17 @@ def send_through(ours, boto3_client):
         metadata = {"HTTPStatusCode": status}
         return AWSResponse("", status, {}, None), answer | {"ResponseMetadata": metadata}
 
-    def confirm(http_response, context, **_):
+    def _confirm(self, http_response, context, **_):
         if "refusal" in context:
             assert http_response.status_code == 400, f"only the client refuses {context['refusal']}"
 
-    boto3_client.meta.events.register_first("before-parameter-build.*.*", keep)
-    boto3_client.meta.events.register("before-call", send)
-    boto3_client.meta.events.register("after-call", confirm)
+    def _client(self, port, key):
+        who = (f"127.0.0.1:{port}", key.access_key, key.secret_key)
+        if who not in self._clients:
+            once = RetryPolicy(attempts_max=1)
+            client = BlockingClient(*who, session_token=key.token, tls=False, retry=once)
+            self._clients.setdefault(who, client)
+        return self._clients[who]
 
 
 def check_type(value, kind, path):
