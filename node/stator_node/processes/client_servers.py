@@ -64,8 +64,12 @@ class ClientServers:
         directory: AccountCache | None = None,
         turned_away: RefusalCallback = ignore_refusal,
         earlier: Sockets | None = None,
+        table_clock: Clock | None = None,
     ) -> ClientServers:
-        """Listen on both ports. `earlier` is a former HTTP server's. Raises CannotStart."""
+        """Listen on both ports. `earlier` is a former HTTP server's. Raises CannotStart.
+
+        `table_clock` is the engine's, which `--test-clock` moves. It dates a call's arrival.
+        """
         with cannot_start(CertificateRefused):
             certificate = None if settings.https is None else ServerCertificate(settings.https)
         account, region = settings.account, settings.region
@@ -106,7 +110,7 @@ class ClientServers:
             return GrpcServices(
                 executor,
                 callers,
-                clock,
+                table_clock or clock,
                 deduplicate_retries=settings.deduplicate_retries,
                 sample=tracing.sample,
                 turned_away=turned_away,

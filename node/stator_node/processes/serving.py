@@ -54,6 +54,7 @@ async def serving(
     router: MakeRouter,
     more: Mapping[bytes, ExtraEndpoint] | None = None,
     earlier: Sockets | None = None,
+    table_clock: Clock | None = None,
 ) -> AsyncIterator[ClientServers]:
     """Serve clients in this context. `more` are further HTTP paths. Raises CannotStart."""
     async with AsyncExitStack() as stack:
@@ -68,7 +69,15 @@ async def serving(
         paths = {**role.endpoints, **(more or {})}
         refused = logging_refusals(role.turned_away, role.front.operations)
         servers = await ClientServers.open(
-            role.settings, role.front, keys, role.clock, paths, directory, refused, earlier
+            role.settings,
+            role.front,
+            keys,
+            role.clock,
+            paths,
+            directory,
+            refused,
+            earlier,
+            table_clock,
         )
         stack.push_async_callback(servers.close)
         settings = role.settings
@@ -136,7 +145,7 @@ async def serve_locally(
         jar = JarReadiness(settings)
         paths = extra_endpoints(control.clock) | jar.endpoints()
         gateway.operations |= jar.operations()
-        async with serving(gateway, features, router, paths, sockets) as servers:
+        async with serving(gateway, features, router, paths, sockets, control.clock) as servers:
             ports = servers.http.port, servers.grpc_port
             if view is None:  # With storage processes, the caller has had to do this earlier.
                 process.stop_on_signals(stopped)
