@@ -26,6 +26,7 @@ SERVICES = ("dynamodb", "dynamodbstreams")
 # Where Stator takes or answers more than the models say.
 OWN_MEMBERS = {
     "BatchWriteItemRequest": {"StatorSkipIndexViolations": "boolean"},
+    "ExportDescription": {"DestinationType": "string"},
     "BatchStatementError": {"Code": "string"},
 }
 

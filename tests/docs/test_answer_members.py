@@ -1,5 +1,6 @@
 """Real answers have every member of botocore's output shapes, but those of docs/differences.md."""
 
+import json
 import re
 import secrets
 import threading
@@ -10,6 +11,9 @@ import pytest
 
 from docs.answer_tour import HERE, MODELS, REGIONS, STOPS, Tour
 from docs.pages import ROOT, table_rows
+from stator_node.client import types
+from stator_node.client.codec import answer_of
+from support.api.through_client import check_type
 from support.blackbox import Connection
 from support.linked_regions import regions_flag
 
@@ -88,6 +92,9 @@ def test_every_member_of_an_answer_is_sent_or_is_on_the_page(tour):
     for stop in STOPS:
         stop(tour)
 
+    for operation, answer in tour.answers:  # The Python client's types must know them too.
+        decoded = answer_of(operation.name, json.dumps(answer).encode())
+        check_type(decoded, getattr(types, f"{operation.name}Response"), operation.name)
     answered = [(it.output_shape, answer) for it, answer in tour.answers if it.output_shape]
     seen = {member for each in answered for member in members_in(*each)}
     shapes = [it.operation_model(name).output_shape for it in MODELS for name in it.operation_names]

@@ -1125,6 +1125,7 @@ class ExportDescription(TypedDict, total=False):
     ExportType: ExportType
     IncrementalExportSpecification: IncrementalExportSpecification
     FilterSpecification: FilterSpecification
+    DestinationType: str
 
 
 class DescribeExportResponse(TypedDict, total=False):

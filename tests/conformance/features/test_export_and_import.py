@@ -4,6 +4,7 @@ AWS: Developer Guide, "DynamoDB data export to Amazon S3" and "DynamoDB data imp
 The tests look into the server's folder, so they start their own also where `--url` names one.
 """
 
+import datetime as dt
 import gzip
 import json
 from contextlib import closing
@@ -192,7 +193,8 @@ def test_an_incremental_export_has_the_changes_of_its_time(client, connection, b
 
     start = advance(5) - 1
     client.put_item(TableName="boats", Item=boat("Pip"))
-    period = {"ExportFromTime": start, "ExportToTime": advance(905) - 1}
+    times = {"ExportFromTime": start, "ExportToTime": advance(905) - 1}
+    period = {name: dt.datetime.fromtimestamp(time, dt.UTC) for name, time in times.items()}
     client.delete_item(TableName="boats", Key=boat("Pip"))
 
     export = exported(
