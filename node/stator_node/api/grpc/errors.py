@@ -20,7 +20,7 @@ from google.rpc import error_details_pb2, status_pb2
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_node.api.generated.stator.v1 import data_pb2
-from stator_node.api.grpc.writers import attribute_map
+from stator_node.api.grpc.writers import writer_of
 
 DOMAIN = "dynamodb.stator.dev"  # of google.rpc.ErrorInfo: whose `reason` it is
 STATUS_DETAILS = "grpc-status-details-bin"  # the trailing metadata that gRPC keeps for rich errors
@@ -39,6 +39,8 @@ DETAIL_BYTES_CEILING = 8_388_608
 ITEM_FRAME_BYTES = 8  # at most: an item's tag and length, and what its holder's length grows by
 OMISSION_BYTES = 2  # of `items_omitted`
 UNESCAPED = " " + string.punctuation.replace("%", "")  # in a status text, with letters and digits
+
+ITEM_WRITER = writer_of(data_pb2.AttributeMap.DESCRIPTOR)
 
 Code = grpc.StatusCode
 
@@ -171,7 +173,7 @@ def _detail(error: DynamoDBError, bytes_max: int) -> data_pb2.DynamoDBErrorDetai
         if told.get("Item") is None:
             continue
         holder.item.SetInParent()
-        holder.item.MergeFromString(attribute_map(told["Item"]))
+        holder.item.MergeFromString(ITEM_WRITER.write({"attributes": told["Item"]}))
         room -= holder.item.ByteSize() + ITEM_FRAME_BYTES
         if room < 0:
             holder.ClearField("item")
