@@ -70,7 +70,7 @@ def cluster_router(
     streams = StreamOperations(
         ClusterStreams(view, calls, known), clock, is_strict=role.settings.strict
     )
-    return ClusterRouter(view, calls, {**role.operations, **streams.operations()})
+    return ClusterRouter(view, calls, {**role.operations, **streams.operations()}, clock)
 
 
 def _old_read_families(view: ClusterView) -> Iterator[Family]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import signal
+import time
 
 import grpc
 import pytest
@@ -60,7 +61,8 @@ def test_both_servers_pass_an_id_of_bounded_length_where_they_are_told_to(flags)
 )
 def server(request, tmp_path_factory):
     kind = Zones if request.param == 3 else blackbox.Stator
-    made = kind(tmp_path_factory.mktemp("retries"), ON, f"--port={blackbox.free_port()}").start()
+    flags = ON, "--test-clock", f"--port={blackbox.free_port()}"
+    made = kind(tmp_path_factory.mktemp("retries"), *flags).start()
     try:
         Zones.create_table(made, TABLE)
         yield made
@@ -127,6 +129,16 @@ def test_a_write_does_not_meet_its_own_first_attempt(server):
         client.put_item(TableName=TABLE, Item=key, ConditionExpression="attribute_not_exists(pk)")
         deleted = client.delete_item(TableName=TABLE, Key=key, ReturnValues="ALL_OLD")
         assert deleted["Attributes"] == key
+
+
+def test_a_moved_clock_makes_no_write_late(server):
+    with contextlib.closing(blackbox.Connection(server.url)) as connection:
+        moved = connection.send("POST", "/_stator/clock", b'{"advance_seconds":3600}', {})
+    assert moved.status == 200
+    if isinstance(server, Zones):
+        time.sleep(2)  # Its storage nodes follow a moment later.
+    with losing_answers(server.url) as client:
+        assert count(client, TABLE, "moved") == 1
 
 
 def test_a_statement_counts_once(server):

@@ -47,7 +47,7 @@ from stator_node.engine.routing.page_calls import (
 from stator_node.engine.transactions.coordinator import Coordinator
 from stator_node.engine.transactions.deduplication import Deduplication, NamedWrite
 from stator_node.engine.transactions.remembered_writes import message_of
-from stator_node.interfaces import ApiOperation, Caller
+from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Pending
 
 # Bound once, because an enumeration's members cost a lookup by name each time.
@@ -64,8 +64,12 @@ class ClusterRouter:
         view: ClusterView,
         partition_calls: PartitionCalls,
         others: Mapping[str, ApiOperation],
+        table_clock: Clock | None = None,
     ) -> None:
-        """`others` are the operations on tables and streams by name."""
+        """`others` are the operations on tables and streams by name.
+
+        `table_clock` is the leaders' time, if `--test-clock` may have moved that.
+        """
         self._view = view
         self._calls = partition_calls
         self._engine = Coordinator(partition_calls)
@@ -85,7 +89,7 @@ class ClusterRouter:
             "BatchGetItem": batches.get,
             "BatchWriteItem": batches.write,
         }
-        now = partition_calls.clock.now
+        now = (table_clock or partition_calls.clock).now
         self._invoked = Deduplication(view.serving, self._write_once, now).operations()
         self.operations = frozenset(self._items) | frozenset(self._others)
 
