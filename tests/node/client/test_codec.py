@@ -73,7 +73,7 @@ def test_each_request_gets_a_token_of_its_own_unless_it_has_one(operation, membe
 def test_binary_is_found_at_any_depth(sent, got):
     def answer(value):
         item = {"S": {"L": [{"N": "1"}, {"M": {"N": value}}]}}
-        return {"Responses": {"B": [item]}, "UnprocessedKeys": {"t": {"Keys": [{"k": value}]}}}
+        return {"Responses": {"t": [item]}, "UnprocessedKeys": {"t": {"Keys": [{"k": value}]}}}
 
     assert answer_of("BatchGetItem", orjson.dumps(answer(sent))) == answer(got)
 
