@@ -22,6 +22,7 @@ class Client(AsyncOperations, AsyncBase):
 
     - a subclass of `stator_core.errors.DynamoDBError`, with DynamoDB's name for the error. It is
       ServiceUnavailable if the server cannot be reached, also because of a wrong `tls`.
+    - OutcomeUnknown, one of those, if a write may have happened and cannot be sent again safely.
     - TimeoutError, when the time is up. A write may have happened all the same.
     - NotInContract, a ValueError, for an unknown member or a value of a wrong form. Nothing has
       been sent then.
