@@ -63,14 +63,20 @@ class Origin(NamedTuple):
     cache: CachePort = ""
 
 
+_NO_ORIGIN: Final = Origin()
+
+
 @dataclass(slots=True)
 class Receipt:
     """The id of the next answer on a connection, where that had to be known before the answer."""
 
     request_id: bytes | None = None
 
+    def __init__(self, request_id: bytes | None = None) -> None:
+        self.request_id = request_id
 
-@dataclass(frozen=True, slots=True)
+
+@dataclass(slots=True, unsafe_hash=True)
 class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
 
@@ -78,6 +84,7 @@ class Caller:
     for DescribeEndpoints only. `invocation` is the id that all attempts of the call share, if it is
     to be done once. `trace` is there if the request is traced. The request was authorized as if
     `absent_tables` did not exist, so a supervisor that has one of them answers `TABLE_APPEARED`.
+    Requests share a caller, so it must not be changed.
     """
 
     access_key: str
@@ -86,13 +93,43 @@ class Caller:
     endpoint: str = ""
     invocation: str = ""
     trace: TraceParent | None = None
-    origin: Origin = field(default=Origin(), compare=False)
+    origin: Origin = field(default=_NO_ORIGIN, compare=False)
     principal: Principal | None = field(default=None, compare=False)  # None: an administrator
     receipt: Receipt | None = field(default=None, compare=False)
     absent_tables: tuple[str, ...] = field(default=(), compare=False)
     reason: str = ""  # the operator's, for the audit of a deletion; no client can give one
     is_resent: bool = False  # an earlier attempt with this `invocation` may have taken effect
     invoked_at: float = 0.0  # when the server accepted this attempt, on the agreed clock; or 0
+
+    def __init__(
+        self,
+        access_key: str,
+        account: str,
+        region: str,
+        endpoint: str = "",
+        invocation: str = "",
+        trace: TraceParent | None = None,
+        origin: Origin = _NO_ORIGIN,
+        principal: Principal | None = None,
+        receipt: Receipt | None = None,
+        absent_tables: tuple[str, ...] = (),
+        reason: str = "",
+        is_resent: bool = False,
+        invoked_at: float = 0.0,
+    ) -> None:
+        self.access_key = access_key
+        self.account = account
+        self.region = region
+        self.endpoint = endpoint
+        self.invocation = invocation
+        self.trace = trace
+        self.origin = origin
+        self.principal = principal
+        self.receipt = receipt
+        self.absent_tables = absent_tables
+        self.reason = reason
+        self.is_resent = is_resent
+        self.invoked_at = invoked_at
 
 
 TABLE_APPEARED: Final = "The table has appeared since the request was authorized: try again."
