@@ -57,5 +57,6 @@ def answer_bytes_max(lane: int, operation: str, request: bytes) -> int:
         return limits.PAGE_BYTES_MAX
     is_transaction = "Transact" in operation
     most = limits.TRANSACTION_BYTES_MAX if is_transaction else limits.BATCH_GET_ANSWER_BYTES_MAX
-    # Each item is asked for by an object of its own.
-    return min(most, request.count(b"{") * limits.ITEM_SIZE_BYTES_MAX)
+    # A statement is one object at least, and a key with its value is two.
+    items = request.count(b"{") // (1 if "Execute" in operation else 2)
+    return min(most, items * limits.ITEM_SIZE_BYTES_MAX)

@@ -24,6 +24,8 @@ from stator_node.api.grpc.stream_wire import IS_ENDING, METHOD, BadBatch, read_b
 from stator_node.pending import wait_until_set
 
 TIMER_SECONDS_MIN: Final = 0.005  # Deadlines that are closer to each other share a timer.
+GATHERING_POLLS: Final = 2  # They put half as many answers again into a busy stream's messages.
+GATHERED_BYTES: Final = 64 * 1_024  # Beside so many, a message's own cost is small.
 SIGNING_CHARACTERS_MAX: Final = 128  # of a date or signature, since every refusal may quote it
 
 Status = tuple[grpc.StatusCode, str]
@@ -171,6 +173,7 @@ class Exchange:
         stream, outbox = self._stream, self._stream.outbox
         while True:
             if self._must_send or not outbox.is_empty():
+                await self._gather_answers()
                 await self._context.write(self._next_message())
                 self._writing_since = None
                 outbox.written()
@@ -181,6 +184,12 @@ class Exchange:
             else:
                 outbox.has_news.clear()
                 await outbox.has_news.wait()
+
+    async def _gather_answers(self) -> None:
+        """Let the loop poll its sockets, which may have further answers. It waits for nothing."""
+        for _ in range(GATHERING_POLLS):
+            if not self._stream.is_idle() and self._stream.outbox.unsent_bytes < GATHERED_BYTES:
+                await asyncio.sleep(0)
 
     def _next_message(self) -> bytes:
         self._must_send = False

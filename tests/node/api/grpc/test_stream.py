@@ -13,13 +13,14 @@ from stator_core.errors import ConditionalCheckFailedException
 from stator_node.api import admission as admitting
 from stator_node.api.admission import Admission
 from stator_node.api.generated.stator.v1 import stream_pb2
+from stator_node.api.grpc import stream as stream_module
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.stream import Gateway, Stream
 from stator_node.interfaces import Caller, Origin, TraceParent
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from stator_node.telemetry.sampling import Sampler
-from stator_node.telemetry.slow_requests import SLOW_REQUESTS
+from stator_node.telemetry.slow_requests import SLOW_REQUESTS, SlowRequests
 from support.api.call_stream import call_of, error_of
 from support.api.small_table import SmallTable
 
@@ -131,6 +132,20 @@ async def test_a_call_that_has_waited_too_long_is_not_begun(milliseconds, second
     world.stream.go_on()
     assert world.errors() == [(1, "")] + ([] if timer_fires else [(2, "ServiceUnavailable")])
     assert len(world.table.asked) == 1
+
+
+@in_a_loop
+async def test_a_slow_call_is_logged_with_the_request_id_of_its_answer(monkeypatch, caplog):
+    world = World(pending=1)
+    monkeypatch.setattr(stream_module, "SLOW_REQUESTS", SlowRequests(world.clock.monotonic))
+    stream_module.SLOW_REQUESTS.configure(1.0)
+    caplog.set_level("INFO")
+    await world.send(call_of(1), call_of(2))
+    world.clock.advance(2)
+    world.pendings[0].resolve(b"{}")
+    quick, slow = world.read()
+    assert quick.request_id == ""
+    assert f"request_id={slow.request_id} protocol=grpc outcome=ok total_ms=2000" in caplog.text
 
 
 @in_a_loop

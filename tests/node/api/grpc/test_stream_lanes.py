@@ -17,7 +17,7 @@ KEY = {"pk": {"S": "a"}}
         ("UpdateItem", {"ReturnValues": "ALL_NEW"}, ITEM, ITEM),
         ("DeleteItem", {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}, ITEM, ITEM),
         ("Scan", {}, MB, MB),
-        ("BatchGetItem", {"RequestItems": {"t": {"Keys": [KEY] * 2}}}, 2 * ITEM, 4 * MB),
+        ("BatchGetItem", {"RequestItems": {"t": {"Keys": [KEY] * 2}}}, 2 * ITEM, 3 * ITEM),
         ("BatchGetItem", {"RequestItems": {"t": {"Keys": [KEY] * 100}}}, 16 * MB, 16 * MB),
         ("BatchExecuteStatement", {"Statements": [{"Statement": ""}] * 25}, 25 * ITEM, 16 * MB),
         ("TransactGetItems", {"TransactItems": [{"Get": {"Key": KEY}}] * 100}, 4 * MB, 4 * MB),

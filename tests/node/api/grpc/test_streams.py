@@ -16,7 +16,7 @@ from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support.api.call_stream import RawStream, call_of, error_of, signed_batch
-from support.api.grpc_calls import serve, until
+from support.api.grpc_calls import call, serve, until
 from support.api.small_table import TABLE, SmallTable, running_endpoint
 
 KEY = AccessKey("AKID", "secret", "token")
@@ -61,6 +61,24 @@ def test_each_call_has_its_own_deadline_and_one_answer():
         hasty.resolve(b"{}")
         slow.resolve(b"{}")
         assert await stream.rest() == ([stream_pb2.Answer(id=1, body=b"{}")], Code.OK)
+
+    serve(table, scenario)
+
+
+def test_answers_of_successive_iterations_share_a_message():
+    table, (first, second) = table_with_pending(2)
+
+    async def scenario(_, channel):
+        stream = RawStream(channel)
+        await stream.call.read()
+        await stream.send(call_of(1), call_of(2))
+        await until(lambda: len(table.asked) == 2)
+        await RawStream(channel).ask(call_of(3))  # By now the greeting's write has returned.
+        first.resolve(b"{}")
+        await asyncio.sleep(0)
+        second.resolve(b"{}")
+        await stream.answers(2)
+        assert len(stream.messages) == 1
 
     serve(table, scenario)
 
@@ -252,3 +270,19 @@ def test_a_cancelled_stream_leaves_nothing_behind(caplog):
 
     serve(table, scenario, limits=GrpcLimits(lane_bytes_max=MB))
     assert (len(table.asked), caplog.text) == (1, "")
+
+
+@pytest.mark.long
+def test_thousands_of_idle_streams_leave_room_for_calls_and_have_a_bound():
+    async def scenario(endpoint, channel):
+        address = endpoint._address
+        own = [("grpc.use_local_subchannel_pool", 1)]
+        channels = [grpc.aio.insecure_channel(address, own) for _ in range(2)]
+        streams = [RawStream(channels[n % 2]) for n in range(2_000)]
+        await asyncio.gather(*(stream.call.read() for stream in streams))
+        await call(channel, "DescribeLimits")
+        assert error_of((await streams[0].ask(call_of(1)))[0]) is None
+        assert await RawStream(channel).rest() == ([], Code.RESOURCE_EXHAUSTED)
+        await asyncio.gather(*(opened.close() for opened in channels))
+
+    serve(SmallTable(), scenario, limits=GrpcLimits(streams_max=2_000))
