@@ -12,7 +12,8 @@ refusals would be allowed, and they would never catch up.
 
 gRPC hands over one unary call in an iteration, while HTTP may bring hundreds of requests. So while
 gRPC has a backlog (`grpc/intake.py`), nothing begins but in proportion to the calls handed over.
-That gives gRPC about half of the time, and moves its backlog here, where it can be refused.
+That gives gRPC about half of the time, and moves its backlog here, where it can be refused. A
+stream's batch needs several iterations to come and go, so beside one HTTP's turns are short.
 
 Invariants: a request that is refused was not begun; requests begin in their queue's order; no
 overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
@@ -25,7 +26,7 @@ import asyncio
 import re
 from collections import deque
 from collections.abc import Callable
-from typing import Final
+from typing import Final, Literal
 
 from stator_core.engine.overload import Overload
 from stator_node import periodic
@@ -50,21 +51,28 @@ TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an o
 ROUND_CALLS: Final = 12
 UNARY_PER_ROUND: Final = 4
 OTHERS_PER_ROUND: Final = 96  # A unary call takes the loop about as long as eight by HTTP.
+OTHERS_PER_POLL: Final = 8  # if no round comes, so that a slow upload holds up no other protocol
+# For so long after a stream's batch of so many calls, an HTTP request takes so much of a turn.
+BATCH_SECONDS: Final = 0.05
+BATCH_CALLS_MIN: Final = 8
+HTTP_WEIGHT_BESIDE_BATCHES: Final = 8
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
 
-Key = tuple[str, bytes, bool]  # of a queue: the operation, the table, and whether it is unary
+Way = Literal["http", "stream", "unary"]
+Key = tuple[str, bytes, Way]  # of a queue, with the operation and the table
 UnderWay = set[object]  # who begins a request keeps it in here until it is answered
 Begin = Callable[[UnderWay], None]
 Refuse = Callable[[], None]
 
 
 class Queue:
-    """The requests of one operation that name one table. Unary calls have queues of their own."""
+    """The requests of one operation that name one table, and come in one way."""
 
-    def __init__(self, is_unary: bool) -> None:
-        self.is_unary = is_unary
+    def __init__(self, way: Way) -> None:
+        self.way = way
+        self.is_unary = way == "unary"
         self.waiting: deque[tuple[Begin, Refuse, int]] = deque()  # with the bytes of the body
         self.under_way: UnderWay = set()
         self.waiting_max = WAITING_MAX
@@ -120,24 +128,30 @@ class Admission:
         self._poll: asyncio.TimerHandle | None = None  # of the next turn, unless that comes at once
         self._backlog_calls = 0  # handed over since gRPC last had no backlog
         self._allowed = {True: 0, False: 0}  # to begin in this round, by `Queue.is_unary`
+        self._http_weight = 1
 
-    def room(self) -> UnderWay | None:
+    def room(self, way: Way = "http") -> UnderWay | None:
         """Return where to keep a request that begins now, or None if it must go to `enqueue`."""
         begun = self._begun
-        if begun == BEGUN_PER_TURN_MAX or len(self._under_way) >= UNDER_WAY_MAX:
+        if begun >= BEGUN_PER_TURN_MAX or len(self._under_way) >= UNDER_WAY_MAX:
             return None
         if self._timer or self._backlog_calls:
             return None
-        self._begun = begun + 1
-        if begun == BEGUN_PER_TURN_MAX // 2:  # Not at each turn: most have few requests.
+        self._begun = begun + self._weight(way)
+        if begun <= BEGUN_PER_TURN_MAX // 2 < self._begun:  # Most turns have fewer requests.
             asyncio.get_running_loop().call_soon(self._count_anew)
         return self._under_way
 
     def enqueue(
-        self, operation: str, body: bytes | bytearray, begin: Begin, refuse: Refuse
+        self,
+        operation: str,
+        body: bytes | bytearray,
+        begin: Begin,
+        refuse: Refuse,
+        way: Way = "http",
     ) -> None:
         """Have one of the two called: `begin` later, or `refuse`, maybe at once."""
-        self.enqueue_by(_queue_key(operation, body), len(body), begin, refuse)
+        self.enqueue_by(_queue_key(operation, body, way), len(body), begin, refuse)
 
     def enqueue_by(self, key: Key, size: int, begin: Begin, refuse: Refuse) -> None:
         """The same for a request of `size` bytes that is no JSON."""
@@ -149,7 +163,7 @@ class Admission:
             loop.call_soon(self._turn)
         queue = self._queues.get(key)
         if queue is None:
-            queue = self._queues[key] = Queue(is_unary=key[2])
+            queue = self._queues[key] = Queue(key[2])
         own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
         is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
         if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
@@ -166,7 +180,7 @@ class Admission:
 
     def full_queue(self, operation: str, body: bytes) -> Queue | None:
         """Return the request's queue if that is sure to refuse it. None: it needs `enqueue`."""
-        queue = self._queues.get(_queue_key(operation, body))
+        queue = self._queues.get(_queue_key(operation, body, "http"))
         if queue is None or len(queue.waiting) < queue.waiting_max or queue.rate is not None:
             return None
         return queue
@@ -194,6 +208,22 @@ class Admission:
         if self._backlog_calls:
             self._backlog_calls = self._allowed[True] = self._allowed[False] = 0
             self._turn_soon()
+
+    def note_batch(self, calls: int) -> None:
+        """Note that a stream has brought so many calls in one message."""
+        if calls >= BATCH_CALLS_MIN and self._http_weight == 1:
+            self._http_weight = HTTP_WEIGHT_BESIDE_BATCHES
+            asyncio.get_running_loop().call_later(BATCH_SECONDS, self._forget_batch)
+
+    def _forget_batch(self) -> None:
+        self._http_weight = 1
+
+    def _weight(self, way: Way) -> int:
+        return self._http_weight if way == "http" else 1
+
+    def _polled(self) -> None:
+        self._allowed[False] = max(self._allowed[False], OTHERS_PER_POLL)
+        self._turn()
 
     def _turn_soon(self) -> None:
         if self._poll is not None:
@@ -234,8 +264,8 @@ class Admission:
         while begun < BEGUN_PER_TURN_MAX and (
             ready := [each for each in ready if each.may_begin(share) and self._is_allowed(each)]
         ):
-            begun += len(ready)
             for queue in ready:
+                begun += self._weight(queue.way)
                 self._begin(queue)
         under_way = len(self._under_way)
         for key, queue in tuple(queues.items()):
@@ -248,7 +278,7 @@ class Admission:
         if ready:
             loop.call_soon(self._turn)
         elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2 or is_overloaded:
-            self._poll = loop.call_later(POLL_SECONDS, self._turn)
+            self._poll = loop.call_later(POLL_SECONDS, self._polled)
         else:
             assert self._timer is not None
             self._timer.cancel()
@@ -297,6 +327,6 @@ class Admission:
         self._refuse_some()
 
 
-def _queue_key(operation: str, body: bytes | bytearray) -> Key:
+def _queue_key(operation: str, body: bytes | bytearray, way: Way) -> Key:
     named = _TABLE.search(body)
-    return operation, bytes(named[1]) if named else b"", False
+    return operation, bytes(named[1]) if named else b"", way

@@ -273,12 +273,12 @@ def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another
     http_wire.run(main())
 
 
-@on_pool(1e9)
+@on_pool(rate=1e9)
 async def test_while_grpc_has_a_backlog_requests_begin_in_proportion_to_its_calls(pool):
     unary = []
     for _ in range(3 * admission.ROUND_CALLS):
         pool.admission.note_backlog()
-        pool.admission.enqueue_by(("PutItem", b"Flood", True), 1, unary.append, pytest.fail)
+        pool.admission.enqueue_by(("PutItem", b"Flood", "unary"), 1, unary.append, pytest.fail)
         for _ in range(30):
             pool.send()
         await asyncio.sleep(0)
@@ -290,3 +290,30 @@ async def test_while_grpc_has_a_backlog_requests_begin_in_proportion_to_its_call
     assert len(unary) == 3 * admission.ROUND_CALLS
     await pool.until_idle()
     assert len(pool.begun) == 90 * admission.ROUND_CALLS
+
+
+@on_pool(rate=1e9)
+async def test_a_backlog_that_does_not_move_holds_up_no_request_by_http(pool):
+    pool.admission.note_backlog()
+    pool.send()
+    await asyncio.sleep(1.5 * admission.POLL_SECONDS)
+
+    assert len(pool.begun) == 1
+
+
+@on_pool(rate=1e9)
+async def test_beside_a_streams_batches_turns_are_short_only_for_http(pool):
+    async def begun_at_once(way):
+        await asyncio.sleep(0)
+        return sum(pool.admission.room(way) is not None for _ in range(1_000))
+
+    pool.admission.note_batch(admission.BATCH_CALLS_MIN - 1)
+    assert await begun_at_once("http") == 512
+    pool.admission.note_batch(admission.BATCH_CALLS_MIN)
+    assert (await begun_at_once("http"), await begun_at_once("stream")) == (64, 512)
+    for _ in range(200):
+        pool.send()
+    await asyncio.sleep(0)
+    assert len(pool.begun) == 64
+    await asyncio.sleep(1)
+    assert await begun_at_once("http") == 512

@@ -29,7 +29,7 @@ from stator_core.errors import (
     ThrottlingException,
     UnknownOperationException,
 )
-from stator_node.api.admission import Admission, UnderWay
+from stator_node.api.admission import Admission, Key, UnderWay
 from stator_node.api.grpc import errors as grpc_errors
 from stator_node.api.grpc.callers import Callers, Metadata
 from stator_node.api.grpc.contract import OPERATIONS, Operation
@@ -177,13 +177,13 @@ class GrpcCalls:
 
     async def _admit(self, call: Call) -> None:
         """Return when the call may begin. Raises ThrottlingException."""
-        if (under_way := self.admission.room()) is not None:
+        if (under_way := self.admission.room("unary")) is not None:
             call.under_way = under_way
             under_way.add(call)
             return
         since = SLOW_REQUESTS.now()
         decided: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        key = call.operation.name, table_in(call.request), True
+        key: Key = call.operation.name, table_in(call.request), "unary"
         begin, refuse = partial(_admitted, call, decided), partial(_decide, decided, False)
         self.admission.enqueue_by(key, len(call.request), begin, refuse)
         if not await decided:

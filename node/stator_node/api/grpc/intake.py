@@ -13,7 +13,7 @@ from typing import Final
 from stator_node.api.admission import Admission
 
 ITERATIONS_TO_NEXT_CALL: Final = 3
-QUIET_SECONDS: Final = 0.005  # ends a backlog whose last request is slow to arrive, or never does
+QUIET_SECONDS: Final = 0.02  # ends a backlog whose last request is slow to arrive, or never does
 
 
 class Intake:

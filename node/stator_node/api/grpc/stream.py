@@ -150,6 +150,7 @@ class Stream:
         now, arrived = gateway.monotonic(), SLOW_REQUESTS.now()
         invoked_at = gateway.now()  # before the stream's age is checked, so it is never too late
         seconds_max = gateway.limits.wait_seconds_max
+        gateway.admission.note_batch(len(calls))
         for sent in calls:
             try:
                 call = self._checked(sent, signer, invoked_at)
@@ -268,12 +269,12 @@ class Stream:
     def _admit(self, call: Call) -> None:
         admission = self._gateway.admission
         self._reserve(call, True)
-        under_way = admission.room()
+        under_way = admission.room("stream")
         if under_way is not None:
             self._begin(call, under_way)
         else:
             begin, refuse = partial(self._admitted, call), partial(self._not_admitted, call)
-            admission.enqueue(call.operation, call.request, begin, refuse)
+            admission.enqueue(call.operation, call.request, begin, refuse, "stream")
 
     def _admitted(self, call: Call, under_way: UnderWay) -> None:
         if call.is_open:
