@@ -134,8 +134,9 @@ def test_the_limits_of_the_http_server_are_on_the_page() -> None:
     assert {name: number(cells[0]) for name, cells in page.items()} == asdict(HttpLimits())
 
 
-def test_the_limits_of_grpcs_streams_on_the_page_are_the_servers() -> None:
-    page = rows("limits.md", "limit of gRPC's streams")
+@pytest.mark.parametrize("kind", ["streams", "unary calls"])
+def test_the_limits_of_grpc_on_the_page_are_the_servers(kind: str) -> None:
+    page = rows("limits.md", f"limit of gRPC's {kind}")
     stated = {name: number(cells[0]) for name, cells in page.items()}
 
     assert stated and stated.items() <= asdict(GrpcLimits()).items()

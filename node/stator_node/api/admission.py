@@ -10,7 +10,7 @@ request that begins allows a few refusals, or clients that try again at once wou
 serve. A refusal that has to wait must cost no more than another. Otherwise less would begin, fewer
 refusals would be allowed, and they would never catch up.
 
-gRPC hands over one unary call in an iteration, while HTTP may bring hundreds of requests. So while
+gRPC hands over one unary call in a few iterations, and HTTP may bring hundreds in each. So while
 gRPC has a backlog (`grpc/intake.py`), nothing begins but in proportion to the calls handed over.
 That gives gRPC about half of the time, and moves its backlog here, where it can be refused. A
 stream's batch needs several iterations to come and go, so beside one HTTP's turns are short.
@@ -55,7 +55,7 @@ OTHERS_PER_POLL: Final = 8  # if no round comes, so that a slow upload holds up 
 # For so long after a stream's batch of so many calls, an HTTP request takes so much of a turn.
 BATCH_SECONDS: Final = 0.05
 BATCH_CALLS_MIN: Final = 8
-HTTP_WEIGHT_BESIDE_BATCHES: Final = 8
+HTTP_WEIGHT_BESIDE_BATCHES: Final = 12
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')

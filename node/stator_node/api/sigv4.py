@@ -362,16 +362,17 @@ def check_age(
     date: str, seconds: float, now: float, tolerance: float = CLOCK_TOLERANCE_SECONDS
 ) -> None:
     """Refuse a signature that is older than `tolerance`, or that is dated too far ahead."""
-    window = f"{text(basic_format(now))} {{}} 15 min."
     if now - seconds > tolerance:
         limit = text(basic_format(now - CLOCK_TOLERANCE_SECONDS))
+        window = f"{text(basic_format(now))} - 15 min."
         raise InvalidSignatureException(
-            f"Signature expired: {date} is now earlier than {limit} ({window.format('-')})"
+            f"Signature expired: {date} is now earlier than {limit} ({window})"
         )
     if seconds - now > CLOCK_TOLERANCE_SECONDS:
         limit = text(basic_format(now + CLOCK_TOLERANCE_SECONDS))
+        window = f"{text(basic_format(now))} + 15 min."
         raise InvalidSignatureException(
-            f"Signature not yet current: {date} is still later than {limit} ({window.format('+')})"
+            f"Signature not yet current: {date} is still later than {limit} ({window})"
         )
 
 

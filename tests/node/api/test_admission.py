@@ -310,10 +310,10 @@ async def test_beside_a_streams_batches_turns_are_short_only_for_http(pool):
     pool.admission.note_batch(admission.BATCH_CALLS_MIN - 1)
     assert await begun_at_once("http") == 512
     pool.admission.note_batch(admission.BATCH_CALLS_MIN)
-    assert (await begun_at_once("http"), await begun_at_once("stream")) == (64, 512)
+    assert (await begun_at_once("http"), await begun_at_once("stream")) == (43, 512)
     for _ in range(200):
         pool.send()
     await asyncio.sleep(0)
-    assert len(pool.begun) == 64
+    assert len(pool.begun) == 43
     await asyncio.sleep(1)
     assert await begun_at_once("http") == 512

@@ -1,7 +1,7 @@
 """Tells `Admission` whether unary calls wait inside gRPC, where nobody can see or count them.
 
-grpc.aio hands over one call in an iteration of the loop, and asks for the next one at once. So if
-another waits, it follows within a few iterations after this one's request has been read, because
+grpc.aio hands over one call at a time, and asks for the next one before this one is read. So if
+another waits, it follows within a few iterations after this one's request has come, because
 gRPC reports both events in their order. If none follows, gRPC has caught up.
 """
 
@@ -12,7 +12,7 @@ from typing import Final
 
 from stator_node.api.admission import Admission
 
-ITERATIONS_TO_NEXT_CALL: Final = 3
+ITERATIONS_TO_NEXT_CALL: Final = 7  # It passes a chain of grpc.aio's tasks, one in each.
 QUIET_SECONDS: Final = 0.02  # ends a backlog whose last request is slow to arrive, or never does
 
 
