@@ -7,9 +7,9 @@ import grpc
 import pytest
 
 from stator_node.api.admission import Admission
-from stator_node.api.grpc.intake import ITERATIONS_TO_NEXT_CALL, QUIET_SECONDS, Intake
 from stator_node.api.grpc import intake as intake_module
 from stator_node.api.grpc.contract import OPERATIONS
+from stator_node.api.grpc.intake import ITERATIONS_TO_NEXT_CALL, QUIET_SECONDS, Intake
 from support import virtual_time
 from support.api.grpc_calls import until
 from support.api.small_table import SmallTable, running_endpoint
