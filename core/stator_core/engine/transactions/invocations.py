@@ -132,8 +132,13 @@ def refusal_in(outcome: bytes) -> DynamoDBError | None:
     return kinds[name](message, **members)
 
 
-def still_unknown(error: DynamoDBError) -> OutcomeUnknown:
-    """Return the error for a resent attempt whose refusal says nothing about the earlier ones."""
+def unstored_refusal(error: DynamoDBError, is_resent: bool) -> DynamoDBError:
+    """Return what an attempt is told of a refusal that is no outcome.
+
+    The tables may have changed between two attempts, so it says nothing about the earlier ones.
+    """
+    if not is_resent:
+        return error
     return OutcomeUnknown(
         f"An earlier attempt may have taken effect, and this one was refused: {error.message}"
     )

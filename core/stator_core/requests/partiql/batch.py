@@ -49,12 +49,14 @@ class Batch:
 
     def __init__(self, body: Body, plans: Plans) -> None:
         self.requests: list[Request] = []
+        self.refusals: list[DynamoDBError] = []  # of the statements that became no request
         self._responses: list[Body] = []
         for asked in members.of_batch(body):
             try:
                 self.requests.append(_request(asked, plans))
                 self._responses.append(self.requests[-1].response)
             except (ValidationException, ResourceNotFoundException) as error:
+                self.refusals.append(error)
                 self._responses.append({"Error": reason_of(error)})
         if len({request.operation == "GetItem" for request in self.requests}) > 1:
             raise ValidationException(MIXED)

@@ -30,8 +30,8 @@ def _tell(answer: Pending[bytes], is_resent: bool, outcome: Pending[bytes]) -> N
     error = outcome.error
     if error is None:
         error = invocations.refusal_in(outcome.result())
-    elif is_resent and isinstance(error, ValidationException):  # such as for a disabled key
-        error = invocations.still_unknown(error)
+    elif isinstance(error, ValidationException):  # such as for a disabled key
+        error = invocations.unstored_refusal(error, is_resent)
     if error is None:
         answer.resolve(outcome.result())
     else:
@@ -45,7 +45,7 @@ def run_transaction(operation: ApiOperation, body: Body, caller: Caller) -> byte
     try:
         return answer_of(as_pending(operation(body, caller)), is_resent=True)
     except (ValidationException, TransactionCanceledException) as error:
-        raise invocations.still_unknown(error) from None
+        raise invocations.unstored_refusal(error, is_resent=True) from None
 
 
 def token_and_invocation(

@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from stator_core.engine.transactions.invocations import REFUSALS
+from stator_core.engine.transactions.invocations import REFUSALS, unstored_refusal
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
     OutcomeUnknown,
     ServiceUnavailable,
+    ValidationException,
 )
 from stator_core.json_types import Body
 from stator_core.model.tables.table import Table
@@ -92,7 +93,11 @@ class StatementOperations:
         return operations
 
     def _statement(self, body: Body, caller: Caller) -> Answer:
-        return self._run(single.first_step(body, self._plans), caller)
+        try:
+            step = single.first_step(body, self._plans)
+        except ValidationException as error:  # such as for a disabled key
+            raise unstored_refusal(error, caller.is_resent) from None
+        return self._run(step, caller)
 
     def _run(
         self, step: Step | bytes, caller: Caller, later: Pending[bytes] | None = None
@@ -124,7 +129,10 @@ class StatementOperations:
                 later.resolve(answer)
 
     def _batch(self, body: Body, caller: Caller) -> Answer:
-        return in_steps(self._batch_steps(Batch(body, self._plans), caller))
+        batch = Batch(body, self._plans)
+        if caller.is_resent and batch.refusals:
+            raise unstored_refusal(batch.refusals[0], is_resent=True)
+        return in_steps(self._batch_steps(batch, caller))
 
     def _batch_steps(self, batch: Batch, caller: Caller) -> RequestSteps[bytes]:
         """Begin a batch's requests without waiting for any, so that its writes share a sync."""

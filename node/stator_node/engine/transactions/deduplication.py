@@ -106,18 +106,14 @@ class Deduplication:
             write = NamedWrite(table, request, operation, body, self._attempt(caller))
             return answer_of(self._write(write), caller.is_resent)
         except ValidationException as error:
-            if caller.is_resent:  # The table may have got an index since the earlier attempt.
-                raise invocations.still_unknown(error) from None
-            raise
+            raise invocations.unstored_refusal(error, caller.is_resent) from None
 
     def _batch(self, body: Body, caller: Caller) -> Answer:
         request = batch_write_item.parse(body)
         try:
             tables = self._checked_tables(request)
         except ValidationException as error:
-            if caller.is_resent:
-                raise invocations.still_unknown(error) from None
-            raise
+            raise invocations.unstored_refusal(error, caller.is_resent) from None
         attempt, writes = self._attempt(caller), list[NamedWrite]()
         for wanted, table in zip(request.tables, tables, strict=True):
             for write, sent in zip(wanted.writes, wanted.sent, strict=True):

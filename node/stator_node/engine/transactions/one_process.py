@@ -14,7 +14,7 @@ from typing import cast
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.engine.transactions.invocations import Invocation
+from stator_core.engine.transactions.invocations import Invocation, unstored_refusal
 from stator_core.engine.transactions.messages import Outcome, Votes
 from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
@@ -69,7 +69,12 @@ class OneProcess:
             if commit.room_bytes < 0:
                 yield commit.room()
             self._check_space(actions)
-            written = self._decide(attempt, self._on_current_tables(actions), votes, preparation)
+            try:
+                actions = self._on_current_tables(actions)
+            except TransactionCanceledException as error:
+                is_resent = votes.invocation is not None and votes.invocation.is_resent
+                raise unstored_refusal(error, is_resent) from None
+            written = self._decide(attempt, actions, votes, preparation)
             yield written
             if (
                 isinstance(written.error, TransactionCanceledException)

@@ -11,7 +11,7 @@ from stator_core.errors import (
 from stator_node.engine.operations.invoked import answer_of
 from stator_node.pending import failed
 from support.capacity.attempts import EXISTS, adding, attempt, create, number_of, numbered
-from support.capacity.metered import TABLE, key, on_both, with_index
+from support.capacity.metered import TABLE, OneProcess, key, on, on_both, with_index
 
 UPDATE = f"UPDATE {TABLE} SET n = n + 1 WHERE pk = 'a'"
 on_transactions = pytest.mark.parametrize(
@@ -79,3 +79,36 @@ async def test_a_check_of_its_keys_does_not_settle_a_resent_transaction(served):
 
     with pytest.raises(OutcomeUnknown):
         await attempt(served, "TransactWriteItems", body, is_resent=True)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        ("UpdateItem", adding()),
+        ("BatchWriteItem", {"RequestItems": {TABLE: [{"DeleteRequest": {"Key": key()}}]}}),
+        ("TransactWriteItems", {"TransactItems": [{"Update": adding()}]}),
+        ("ExecuteStatement", {"Statement": UPDATE}),
+        ("BatchExecuteStatement", {"Statements": [{"Statement": UPDATE}]}),
+        ("ExecuteTransaction", {"TransactStatements": [{"Statement": UPDATE}]}),
+    ],
+    ids=lambda call: call[0],
+)
+@on(OneProcess)
+async def test_a_key_that_has_gone_away_does_not_deny_what_the_first_attempt_did(served, call):
+    await create(served)
+    await served.put(numbered("a", 0))
+    await attempt(served, *call)
+    served.catalog.keys_away = {""}
+
+    with pytest.raises(OutcomeUnknown, match="KMS key disabled"):
+        await attempt(served, *call, is_resent=True)
+
+
+@on_both
+async def test_a_table_that_is_not_found_does_not_settle_a_resent_batch_of_statements(served):
+    body = {"Statements": [{"Statement": UPDATE}]}
+
+    (first,) = (await attempt(served, "BatchExecuteStatement", body))["Responses"]
+    assert first["Error"]["Code"] == "ResourceNotFound"
+    with pytest.raises(OutcomeUnknown):
+        await attempt(served, "BatchExecuteStatement", body, is_resent=True)

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
-from stator_core.errors import ResourceNotFoundException, TransactionCanceledException
-from support.one_node import Node, item, table_body
+from stator_core.errors import (
+    OutcomeUnknown,
+    ResourceNotFoundException,
+    TransactionCanceledException,
+)
+from support.one_node import CALLER, Node, item, table_body
+from support.table_bodies import attributes
 from support.virtual_hosts import in_virtual_time
 
 COUNT = 40
@@ -18,10 +24,11 @@ def index(name):
     return {"IndexName": name, "KeySchema": schema, "Projection": {"ProjectionType": "ALL"}}
 
 
-def transact(node, **members):
+def transact(node, caller=CALLER, **members):
     items = (item(sk=str(each), g="new") for each in range(COUNT))
     puts = [{"Put": {"TableName": "Music", "Item": each, **members}} for each in items]
-    return node.send("TransactWriteItems", {"TransactItems": puts, "ClientRequestToken": "t"})
+    body = {"TransactItems": puts, "ClientRequestToken": "t"}
+    return node.router.execute("TransactWriteItems", body, caller)
 
 
 async def half_prepared(**members):
@@ -86,6 +93,20 @@ async def test_an_index_that_is_created_meanwhile_gets_its_entries():
     await node.rest()
     assert max(sizes) == 12 * COUNT
     assert await indexed(node, "late") == ["new"] * COUNT
+
+
+@in_virtual_time
+async def test_an_index_that_refuses_its_items_meanwhile_does_not_settle_a_resent_one():
+    node, written = await half_prepared()
+    await written
+    stricter = Node()
+    members = {"AttributeDefinitions": attributes(pk="S", sk="S", g="N")}
+    await stricter.create(table_body(GlobalSecondaryIndexes=[index("by-number")]) | members)
+    resent = transact(node, replace(CALLER, invocation="x", is_resent=True))
+    node.router._engine._serving = stricter.catalog.serving
+
+    with pytest.raises(OutcomeUnknown, match="ValidationError"):
+        await resent
 
 
 @in_virtual_time

@@ -384,13 +384,15 @@ class FullEvaluation:
         """Return a batch's refused statements. Raises DynamoDBError if all of it is refused."""
         principal, now = caller.principal or self._administrator, self._clock.now()
         refused: Refusals = {}
+        is_by_statement = operation in (statements.BATCH, statements.TRANSACTION)
         settings: dict[str, Context] = {}
         for need in needs:
             region = need.requested_region or need.region or table_lookup.region
             if region not in settings:
                 settings[region] = connection_keys(caller, now, region)
             error = self._evaluator.refusal(principal, need, settings[region])
-            if error is not None and operation not in (statements.BATCH, statements.TRANSACTION):
+            # A statement's own error says that it was not done, which no resent call may hear.
+            if error is not None and (caller.is_resent or not is_by_statement):
                 raise error
             if error is not None:
                 refused.setdefault(need.member, (need, error))

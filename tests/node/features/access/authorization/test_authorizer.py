@@ -104,6 +104,17 @@ def test_an_operation_without_needs_is_for_administrators() -> None:
         front.ask(user(ACCOUNT, allow()), "StatorNew", {})
 
 
+@pytest.mark.parametrize(
+    "operation, member",
+    [("BatchExecuteStatement", "Statements"), ("ExecuteTransaction", "TransactStatements")],
+)
+def test_a_denial_does_not_say_that_a_resent_statement_was_not_done(operation, member) -> None:
+    body = {member: [{"Statement": "DELETE FROM Music WHERE pk = 'p'"}]}
+
+    with pytest.raises(AccessDeniedException):
+        Front().ask(user(ACCOUNT), operation, body, invocation="x", is_resent=True)
+
+
 def test_every_seed_is_served_under_a_policy_and_refused_without() -> None:
     watched, nobody = user(ACCOUNT, *orjson.loads(WATCHFUL)["Statement"]), user(ACCOUNT)
 
