@@ -69,6 +69,7 @@ LIST_LENGTHS: Final = (
     f"{BATCH_WRITE_REQUESTS_MAX}, Member must have length greater than or equal to 1]"
 )
 
+_OPTIONS: Final = ("ReturnConsumedCapacity", "ReturnItemCollectionMetrics")
 _CONTENTS: Final = (("PutRequest", "Item"), ("DeleteRequest", "Key"))
 Write = PutItem | DeleteItem
 
@@ -163,6 +164,14 @@ def parse(body: dict[str, Any]) -> BatchWriteItem:
     except DynamoDBError:
         request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
+
+
+def options_of(body: dict[str, Any]) -> dict[str, Any]:
+    """Return the members that a part of a checked batch needs. Unknown ones may be of any size."""
+    options = {name: body[name] for name in _OPTIONS if name in body}
+    if body.get(SKIP_VIOLATIONS) is True:
+        options[SKIP_VIOLATIONS] = True
+    return options
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchWriteItem | None:

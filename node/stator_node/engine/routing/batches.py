@@ -102,6 +102,7 @@ class Batches:
         for wanted, table in zip(request.tables, tables, strict=True):
             wanted.check(table)
             entries += _entries_of(wanted, table)
+        options = batch_write_item.options_of(body)
 
         def of(part: Part) -> Body:
             return {part[0].name: [entry.sent for entry in part]}
@@ -115,7 +116,7 @@ class Batches:
                 places, code, data = [first.place], _PLAIN_PUT, first.plain_put
             else:
                 places, code = [entry.place for entry in part], OperationCode.BATCH_WRITE_ITEM
-                data = orjson.dumps({**body, "RequestItems": of(part)})
+                data = orjson.dumps({**options, "RequestItems": of(part)})
                 if len(data) > PART_BYTES_MAX and len(part) > 1:
                     return failed(_TooLargeAtOnce())
             return self._calls.send(first.table.identifier, places, code, data, is_write=True)

@@ -115,9 +115,10 @@ class Deduplication:
         except ValidationException as error:
             raise invocations.unstored_refusal(error, caller.is_resent) from None
         attempt, writes = self._attempt(caller), list[NamedWrite]()
+        options = batch_write_item.options_of(body)
         for wanted, table in zip(request.tables, tables, strict=True):
             for write, sent in zip(wanted.writes, wanted.sent, strict=True):
-                alone = {**body, "RequestItems": {wanted.sent_name: [sent]}}
+                alone = {**options, "RequestItems": {wanted.sent_name: [sent]}}
                 writes.append(NamedWrite(table, write, "BatchWriteItem", alone, attempt))
         return in_steps(self._batch_steps(request, tables, writes, caller.is_resent))
 

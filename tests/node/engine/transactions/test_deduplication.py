@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import tracemalloc
 
 import pytest
 
@@ -193,6 +194,51 @@ async def test_a_heavy_batch_is_written_in_portions(served):
 
     assert await attempt(served, "BatchWriteItem", body) == {"UnprocessedItems": {}}
     assert [await number_of(served, name) for name in "abcd"] == [1] * 4
+
+
+@on(OneProcess)
+async def test_an_unknown_member_of_a_batch_is_not_copied_for_each_write(served):
+    await create(served)
+    body = batch(deleted="abcdefghij", Unknown="x" * 1_000_000)
+
+    tracemalloc.start()
+    try:
+        await attempt(served, "BatchWriteItem", body)
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+
+    assert peak_bytes < 3_000_000
+
+
+@pytest.mark.parametrize(
+    "operation, body, name",
+    [
+        (
+            "PutItem",
+            {"TableName": TABLE, "Item": numbered("a", 1)},
+            "d4b2fa379406a37d5143faf126fa03e1",
+        ),
+        ("UpdateItem", adding(), "fc32c909b97802d78b8781ce7ea1a05f"),
+        ("BatchWriteItem", batch(deleted="a"), "c1a9148f58383f165c0c7490e5c58008"),
+        ("BatchExecuteStatement", statements("a"), "ae4ddcb7b5b271db4ef186de44c13285"),
+        (
+            "TransactWriteItems",
+            {"TransactItems": [{"Update": adding()}]},
+            "3c14df52a68f86f0b4b2cbc8b81342cd",
+        ),
+    ],
+)
+@on(OneProcess)
+async def test_golden_names(served, operation, body, name):
+    """Under another name, a write that is resent to the next release would count twice."""
+    await create(served)
+    await served.put(numbered("a", 0))
+
+    await attempt(served, operation, body, principal=session("R1:any"))
+
+    ((memo_key, _),) = served.store.cursor("transactions", *bounds(MEMO))
+    assert memo_key[-16:].hex() == name
 
 
 @on_both
