@@ -84,10 +84,14 @@ class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no t
         loop, services = asyncio.get_running_loop(), self._services
         grace_ends = loop.time() + grace_seconds
         if services is not None:
-            await services.finish(grace_seconds)
-        # This sends GOAWAY, so clients open their next streams elsewhere while the old ones end.
+            await services.drain()
+            services.stop()
+            # Calls that gRPC has not handed over yet get a refusal now, but CANCELLED after this.
+            await services.calls.finish(min(grace_seconds, FLUSH_SECONDS))
+        # This sends GOAWAY, so clients take their next calls elsewhere while the old ones end.
         leaving = asyncio.create_task(server.stop(grace_seconds + LEAVING_SECONDS))
         if services is not None:
+            await services.calls.finish(grace_ends - loop.time())
             await services.streams.finish(grace_ends - loop.time())
         await asyncio.wait([leaving], timeout=FLUSH_SECONDS)
         # gRPC's own grace would also wait for health watchers, whose streams never end by

@@ -109,12 +109,6 @@ class GrpcServices:
         self.calls.is_stopping = True
         self.streams.stop()
 
-    async def finish(self, grace_seconds: float) -> None:
-        """Stop, and wait so long for the unary calls that are under way."""
-        await self.drain()
-        self.stop()
-        await self.calls.finish(grace_seconds)
-
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
         """Return the handler of a call, or None if there is no such method."""
         return self._handlers.get(details.method) or self._standard.handler_of(details)

@@ -13,6 +13,7 @@ import pytest
 from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.generated.stator.v1 import stream_pb2
 from stator_node.api.grpc.limits import GrpcLimits
+from stator_node.api.grpc.server import FLUSH_SECONDS
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support.api.call_stream import RawStream, call_of, error_of, signed_batch
@@ -102,18 +103,23 @@ def test_a_stop_asks_for_the_end_and_answers_the_calls_that_were_on_their_way():
     serve(table, scenario)
 
 
-def test_a_stopping_server_sends_its_clients_elsewhere_while_their_streams_end():
-    table, (pending,) = table_with_pending()
+def test_a_stopping_server_sends_its_clients_elsewhere_while_their_calls_end():
+    table, (pending, slow) = table_with_pending(2)
 
     async def scenario(endpoint, channel):
         stream = RawStream(channel)
         await stream.send(call_of(1))
         await until(lambda: table.asked)
+        unary = call(channel, "DescribeLimits")
+        await until(lambda: len(table.asked) == 2)
         stopping = asyncio.ensure_future(endpoint.stop(30))
         await asyncio.wait_for(channel.wait_for_state_change(grpc.ChannelConnectivity.READY), 5)
         pending.resolve(b"{}")
         await stream.call.done_writing()
         assert await stream.rest() == ([stream_pb2.Answer(id=1, body=b"{}")], Code.OK)
+        assert not (await asyncio.wait([stopping], timeout=2 * FLUSH_SECONDS))[0]
+        slow.resolve(b"{}")
+        await unary
         await stopping
 
     serve(table, scenario)
