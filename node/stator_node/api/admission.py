@@ -45,6 +45,8 @@ SECOND_TICKS: Final = 10
 REFUSALS_PER_TICK_MIN: Final = 100
 REFUSALS_PER_BEGUN: Final = 5  # so they leave about half of the time
 REFUSALS_KEPT_PER_TICK: Final = 0.75  # of those allowed and not used, to outlast a short stall
+# More than HTTP has connections. A gRPC client can give up on its calls, and send ever more.
+REFUSALS_WAITING_MAX: Final = 16_384
 TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
 
 # While gRPC has a backlog, a round of so many unary calls lets so many requests begin.
@@ -194,6 +196,8 @@ class Admission:
             refuse()
         else:
             self._refusals.append(refuse)
+            if len(self._refusals) > REFUSALS_WAITING_MAX:
+                self._refusals.popleft()()
 
     def note_backlog(self) -> None:
         """Note that gRPC has handed over a unary call right after another."""

@@ -118,6 +118,14 @@ async def test_refusals_are_paced_by_what_is_begun_and_none_is_left_out(pool):
     assert len(pool.begun) + len(pool.refused) == 16_000
 
 
+@on_pool(rate=100)
+async def test_refusals_do_not_pile_up_for_clients_that_send_on_without_waiting(pool):
+    await pool.offer(40_000, 1)
+
+    assert pool.admission.shed - len(pool.refused) <= admission.REFUSALS_WAITING_MAX
+    assert pool.refused == sorted(set(pool.refused))
+
+
 @on_pool(rate=2_000)
 async def test_a_short_stall_of_the_pool_delays_no_refusal(pool):
     await pool.offer(4_000, 7, step=0.02)
