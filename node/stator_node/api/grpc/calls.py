@@ -19,6 +19,7 @@ from typing import Any, Final
 
 import grpc
 import grpc.aio
+import orjson
 
 from stator_core.errors import (
     DynamoDBError,
@@ -31,6 +32,8 @@ from stator_core.errors import (
 )
 from stator_node.api.admission import Admission, Key, UnderWay
 from stator_node.api.grpc import errors as grpc_errors
+from stator_node.api.grpc import stream_lanes
+from stator_node.api.grpc.answer_room import AnswerRoom, Reservation
 from stator_node.api.grpc.callers import Callers, Metadata
 from stator_node.api.grpc.contract import OPERATIONS, Operation
 from stator_node.api.grpc.held_bytes import GAVE_WAY, OWN_BYTES, Connection, HeldBytes
@@ -76,6 +79,7 @@ class Call:
         self.request = b""
         self.held_bytes = 0
         self.under_way: UnderWay = set()  # where admission counts it, once it has begun
+        self.reservation: Reservation | None = None
         self.queued_seconds = 0.0
 
 
@@ -106,6 +110,7 @@ class GrpcCalls:
         self._idle = asyncio.Event()
         self._idle.set()
         self.held = HeldBytes(self._limits)
+        self._answer_room = AnswerRoom(self._limits)
         self._intake = Intake(self.admission)
         self._messages = {name: UnaryMessages(it, self._limits) for name, it in OPERATIONS.items()}
         self.handlers = {each.method: self._handler(each) for each in OPERATIONS.values()}
@@ -145,6 +150,8 @@ class GrpcCalls:
                 context.set_trailing_metadata(_id_metadata(call.receipt))
             return answer
         finally:
+            if call.reservation is not None:
+                self._answer_room.release(call.reservation)
             call.under_way.discard(call)
             self.requests_under_way -= 1
             if self.requests_under_way == 0:
@@ -202,6 +209,9 @@ class GrpcCalls:
         except DynamoDBError as error:
             self._turned_away(name, {}, error)
             raise
+        if size := _bytes_to_reserve(name, body):
+            call.reservation = self._answer_room.reserve(table_in(call.request), size)
+            await call.reservation.granted
         if call.context.time_remaining() == 0:
             raise DeadlinePassed(TOO_LATE)
         if self.is_stopping:
@@ -275,6 +285,15 @@ class GrpcCalls:
     def _let_go(self, call: Call, _context: object) -> None:
         call.context = None  # which refers to this callback
         self.held.leave(call.connection, call.held_bytes)
+
+
+def _bytes_to_reserve(operation: str, body: dict[str, Any]) -> int:
+    """Return the largest answer of a read of many items, as a stream counts it, or else 0."""
+    lane = stream_lanes.lane_of(operation, b"")
+    if lane < stream_lanes.PAGES:
+        return 0
+    request = orjson.dumps(body) if lane == stream_lanes.BATCHES else b""
+    return stream_lanes.answer_bytes_max(lane, operation, request)
 
 
 def _admitted(call: Call, decided: asyncio.Future[bool], under_way: UnderWay) -> None:

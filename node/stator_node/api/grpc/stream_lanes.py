@@ -2,7 +2,8 @@
 
 A client may stop reading at any moment, and then every answer that is under way stays in memory.
 So a call reserves the largest answer that it can get. Calls of unlike size wait in separate lanes,
-so that a get or a write does not stand behind a thousand scans. Used by `stream.py`.
+so that a get or a write does not stand behind a thousand scans. Used by `stream.py`, and for
+the sizes by `calls.py`.
 """
 
 from __future__ import annotations
