@@ -11,6 +11,7 @@ from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.held_bytes import CONVERTING_MAX, OWN_BYTES, RECEIVING_MAX, HeldBytes
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.pending import Pending
+from support.api.call_stream import RawStream, call_of
 from support.api.grpc_calls import call, item, refusal, serve, until
 from support.api.grpc_errors import error_of
 from support.api.small_table import TABLE, SmallTable, running_endpoint
@@ -97,3 +98,23 @@ def test_only_a_few_requests_of_a_connection_are_received_at_a_time():
         await waiting
 
     serve(table, scenario)
+
+
+def test_a_client_that_vanishes_with_unread_answers_leaves_nothing_held():
+    table = SmallTable()
+    table.items["a"] = {"data": {"S": "x" * MEGABYTE}}
+
+    async def run():
+        async with running_endpoint(table) as (endpoint, address):
+            calls, streams = endpoint.load_services().calls, endpoint.load_services().streams
+            budget = streams.gateway.budget
+            async with grpc.aio.insecure_channel(address, UNREAD) as channel:
+                unread = channel.unary_stream(OPERATIONS["Scan"].method)(b"")
+                stream = RawStream(channel)
+                await stream.send(*[call_of(number, "Scan") for number in range(20)])
+                await until(lambda: min(calls.held.total, budget.held_bytes) > MEGABYTE)
+                assert not unread.done()
+            await until(lambda: not streams.open and calls.held.total == 0)
+            assert (budget.held_bytes, budget.reserved_bytes) == (0, 0)
+
+    asyncio.run(run())
