@@ -49,12 +49,8 @@ SLICE_SECONDS: Final = 0.004  # A stream begins calls for so long, and then othe
 CALL_BYTES: Final = 1_024  # what a call holds beside its request
 OWN_BYTES: Final = 512 * 1_024  # of requests, which a stream may hold whatever the others do
 
-TOO_LATE: Final = error_body(
-    ServiceUnavailable("The call's time was up before it could begin. Nothing was done: try again.")
-)
-TOO_OLD: Final = error_body(
-    ServiceUnavailable("This stream has ended. Nothing was done: send the call on a new stream.")
-)
+TOO_LATE: Final = "The call's time was up before it could begin. Nothing was done: try again."
+TOO_OLD: Final = "This stream has ended. Nothing was done: send the call on a new stream."
 NO_ANSWER: Final = error_body(
     InternalServerError("No answer in time; a write may have happened or may yet")
 )
@@ -288,7 +284,9 @@ class Stream:
         """Return whether it is early enough for a call. If not, the call is answered."""
         if now < call.deadline and now < self.last_moment:
             return True
-        self._answer(call, TOO_LATE if now >= call.deadline else TOO_OLD, True)
+        refusal = ServiceUnavailable(TOO_LATE if now >= call.deadline else TOO_OLD)
+        self._gateway.turned_away(call.operation, {}, refusal)
+        self._fail(call, refusal)
         return False
 
     def _begin(self, call: Call, under_way: UnderWay) -> None:

@@ -132,6 +132,8 @@ async def test_a_call_that_has_waited_too_long_is_not_begun(milliseconds, second
     world.stream.go_on()
     assert world.errors() == [(1, "")] + ([] if timer_fires else [(2, "ServiceUnavailable")])
     assert len(world.table.asked) == 1
+    ((operation, _, refusal),) = world.refusals
+    assert (operation, refusal.name()) == ("Scan", "ServiceUnavailable")
 
 
 @in_a_loop
