@@ -7,20 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import contextvars
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
 from typing import Any, Generic, Literal, NamedTuple, Self, TypeVar
 
 from stator_node.client import plans
-from stator_node.client.batches import (
-    BATCHES_UNDER_WAY_MAX,
-    Batch,
-    Write,
-    WriteQueue,
-    identity_of,
-    write_batch,
-)
+from stator_node.client.batches import Batch, Write, WriteQueue, identity_of, write_batch
 from stator_node.client.checks import checked_item, checked_list
 from stator_node.client.codec import json_of
 from stator_node.client.plain import from_item, to_item
@@ -77,13 +71,13 @@ class _Writer:
             raise error.under("item" if action == "put" else "key") from None
         self._queue.add(write)
 
-    def _must_wait(self, start: Callable[[Plan[None]], Any], *, is_flush: bool) -> bool:
+    def _must_wait(self, start: Callable[[Batch, Plan[None]], None], *, is_flush: bool) -> bool:
         """Note the batches that have ended, and start those that are due."""
         for future in [future for future in self._under_way if future.done()]:
             error = asyncio.CancelledError() if future.cancelled() else future.exception()
             self._queue.end(self._under_way.pop(future), error)
         while (batch := self._queue.take(is_flush=is_flush)) is not None:
-            self._under_way[start(write_batch(self._table_name, self._key_names, batch))] = batch
+            start(batch, write_batch(self._table_name, self._key_names, batch))
         if self._queue.must_wait(is_flush=is_flush):
             return True
         if self._queue.error is None:
@@ -165,8 +159,8 @@ class BatchWriter(_Writer, Generic[Item]):
         while self._must_wait(self._start, is_flush=is_flush):
             await asyncio.wait(self._under_way, return_when=asyncio.FIRST_COMPLETED)
 
-    def _start(self, plan: Plan[None]) -> asyncio.Task[None]:
-        return asyncio.create_task(plans.run(self._call, plan))
+    def _start(self, batch: Batch, plan: Plan[None]) -> None:
+        self._under_way[asyncio.create_task(plans.run(self._call, plan))] = batch
 
 
 class BlockingBatchWriter(_Writer, Generic[Item]):
@@ -175,8 +169,6 @@ class BlockingBatchWriter(_Writer, Generic[Item]):
     `put` and `delete` return before the write is done, and wait only while the writer is full.
     They, `flush` and the end of the block raise BatchWriteFailed once a batch has failed.
     """
-
-    _threads: concurrent.futures.ThreadPoolExecutor
 
     def __init__(
         self,
@@ -209,7 +201,6 @@ class BlockingBatchWriter(_Writer, Generic[Item]):
 
     def __enter__(self) -> Self:
         plans.run_blocking(self._call, self._open())
-        self._threads = concurrent.futures.ThreadPoolExecutor(BATCHES_UNDER_WAY_MAX, "stator-batch")
         return self
 
     def __exit__(
@@ -219,20 +210,35 @@ class BlockingBatchWriter(_Writer, Generic[Item]):
         traceback: TracebackType | None,
     ) -> None:
         self._is_open = False
+        if isinstance(error, INTERRUPTIONS):
+            self._abandon(error)
+            return
         try:
-            if isinstance(error, INTERRUPTIONS):
-                self._abandon(error)
-            else:
-                self.flush()
+            self.flush()
         except INTERRUPTIONS as interruption:
             self._abandon(interruption)
             raise
-        finally:
-            self._threads.shutdown(wait=False)
 
     def _send(self, *, is_flush: bool) -> None:
         while self._must_wait(self._start, is_flush=is_flush):
             concurrent.futures.wait(self._under_way, return_when=concurrent.futures.FIRST_COMPLETED)
 
-    def _start(self, plan: Plan[None]) -> concurrent.futures.Future[None]:
-        return self._threads.submit(plans.run_blocking, self._call, plan)
+    def _start(self, batch: Batch, plan: Plan[None]) -> None:
+        """Give the batch a thread. A pool would refuse it once the main thread has ended."""
+        future: concurrent.futures.Future[None] = concurrent.futures.Future()
+        future.set_running_or_notify_cancel()
+        self._under_way[future] = batch
+        context = contextvars.copy_context()  # It has the caller's span.
+
+        def run() -> None:
+            try:
+                context.run(plans.run_blocking, self._call, plan)
+            except BaseException as error:  # noqa: BLE001  # BatchWriteFailed has it.
+                future.set_exception(error)
+            else:
+                future.set_result(None)
+
+        try:
+            threading.Thread(target=run, name="stator-batch", daemon=True).start()
+        except RuntimeError as error:
+            future.set_exception(error)

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
+import subprocess
+import sys
 import threading
 
 import pytest
@@ -153,3 +156,53 @@ def test_an_exit_of_the_program_still_writes():
         raise SystemExit
 
     assert store.written == [("put", {"k": 1})]
+
+
+def test_a_thread_that_outlives_the_main_thread_still_writes():
+    program = """
+import threading
+from stator_node.client import BlockingBatchWriter
+def call(*_):
+    print("written")
+    return {"UnprocessedItems": {}}
+def write():
+    with BlockingBatchWriter(call, "t", ["k"], is_plain=True) as writer:
+        writer.put({"k": 1})
+def write_later():
+    threading.main_thread().join()
+    write()
+write()
+threading.Thread(target=write_later).start()
+"""
+    ended = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, timeout=30
+    )
+
+    assert (ended.stdout, ended.stderr) == ("written\nwritten\n", "")
+
+
+def test_a_batch_that_gets_no_thread_has_failed(monkeypatch):
+    def refuse(_):
+        raise RuntimeError("can't start new thread")
+
+    monkeypatch.setattr(threading.Thread, "start", refuse)
+
+    with pytest.raises(BatchWriteFailed, match="new thread") as failed:
+        write_blocking(Store(), [("put", {"k": 1})])
+
+    assert failed.value.unwritten == [("put", {"k": 1})]
+
+
+@both
+def test_a_batch_has_the_context_of_its_caller_and_so_its_span(write):
+    span, seen = contextvars.ContextVar("span", default=None), []
+
+    class Watched(Store):
+        def call(self, *arguments):
+            seen.append(span.get())
+            return super().call(*arguments)
+
+    span.set("mine")
+    write(Watched(), [("put", {"k": 1})])
+
+    assert seen == ["mine", "mine"]
