@@ -4,7 +4,7 @@ It serves the asynchronous client too. grpc.aio is no faster here, ties a channe
 and logs errors when a process has several.
 
 Each stream has a thread that reads, and gRPC runs one that writes. Another counts the ticks. All
-are daemons, and end when the client is idle. One lock guards `Streams`.
+are daemons, and end when the client is idle or dropped. One lock guards `Streams`.
 """
 
 from __future__ import annotations
@@ -40,8 +40,13 @@ class Connection:
     """One client's way to its gateway. `deliver` wakes the callers whose calls have an outcome."""
 
     def __init__(
-        self, target: Target, source: CredentialSource, deliver: Callable[[list[Call]], None]
+        self,
+        client: object,
+        target: Target,
+        source: CredentialSource,
+        deliver: Callable[[list[Call]], None],
     ) -> None:
+        self._client = weakref.ref(client)  # Each call under way holds it.
         self._target = target
         self._source = source
         self.deliver = deliver
@@ -157,6 +162,8 @@ class Connection:
         while True:
             time.sleep(TICK_SECONDS)
             with self._lock:
+                if self._client() is None:
+                    self.close()
                 self._streams.tick()
                 if not self._streams.needs_ticks:
                     self._is_ticking = False

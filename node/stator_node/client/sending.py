@@ -80,7 +80,7 @@ class _Base:
             role_arn=role_arn,
             has_tls=tls is not False,
         )
-        self._connection = Connection(Target(target, tls), source, self._wake)
+        self._connection = Connection(self, Target(target, tls), source, self._wake)
         self._timeout_seconds = timeout_seconds
         self._retry = retry or RetryPolicy()
         self._chance = chance

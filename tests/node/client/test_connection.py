@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from stator_node.client import streams
 from support.api.scripted_gateway import FREEZE, HOLD, BareClient, ScriptedGateway
 from support.blackbox import ROOT, wait_for
 
@@ -72,6 +73,19 @@ def test_a_closed_client_leaves_no_thread(gateway):
     with BareClient(gateway.address, tls=False) as client:
         client.ask()
         own = [each for each in set(threading.enumerate()) - before if "stator" in each.name]
+    assert len(own) == 2
+    wait_for(lambda: not any(thread.is_alive() for thread in own), "the threads' end")
+
+
+def test_a_dropped_client_does_not_keep_its_threads_until_it_is_idle(gateway, monkeypatch):
+    monkeypatch.setattr(streams, "IDLE_TICKS", 10**9)
+    before = set(threading.enumerate())
+    client = BareClient(gateway.address, tls=False)
+    client.ask()
+    own = [each for each in set(threading.enumerate()) - before if "stator" in each.name]
+
+    del client
+
     assert len(own) == 2
     wait_for(lambda: not any(thread.is_alive() for thread in own), "the threads' end")
 
