@@ -63,6 +63,9 @@ class CredentialSource:
         self._read_at = 0.0
 
     def current(self) -> Identity:
+        last = self._identity
+        if last is not None and self._lock.locked():
+            return last  # Their renewal may hang for as long as their issuer does.
         with self._lock:
             identity = self._identity
             if identity is None or self._clock() - self._read_at >= FRESH_SECONDS:

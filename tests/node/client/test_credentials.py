@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import functools
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -85,6 +87,28 @@ def test_a_file_is_read_again_and_its_last_token_outlasts_a_rewrite(tmp_path):
     tokens.forget(tokens.current())
     with pytest.raises(ValueError, match="token is empty"):
         tokens.current()
+
+
+def test_the_last_credentials_serve_while_the_function_hangs():
+    last, now = credentials.Identity(), [0.0]
+    is_asked, may_answer = threading.Event(), threading.Event()
+
+    def read():
+        if now[0]:
+            is_asked.set()
+            may_answer.wait(5)
+            return credentials.Identity()
+        return last
+
+    keys = credentials.CredentialSource(read, is_renewable=True, clock=lambda: now[0])
+    keys.current()
+    now[0] = 60.0
+    with ThreadPoolExecutor() as pool:
+        renewal = pool.submit(keys.current)
+        is_asked.wait()
+        assert keys.current() is last
+        may_answer.set()
+        assert renewal.result() is keys.current() is not last
 
 
 @pytest.mark.parametrize(
