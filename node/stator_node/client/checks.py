@@ -1,6 +1,6 @@
 """Checks a request against its shape, in one walk that also copies it.
 
-The copy has only dicts, lists and immutable values, without the members that were None. So it can
+The copy has only dicts, lists and immutable values, without the members that are absent. So it can
 be sent again though the original was a generator, or has changed since. A copy passes the check.
 """
 
@@ -13,10 +13,18 @@ import operator
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from stator_node.client.generated.shapes import ENUMS, STRUCTURES
+from stator_node.client.generated.shapes import ENUMS, REQUIRED, STRUCTURES
 from stator_node.client.wrong_values import REFUSALS, NotInContract, at, must_be, type_of, untyped
 
 Check = Callable[[Any], Any]  # returns the copy, or raises NotInContract
+
+# Where one of these is optional, an empty one is absent, as in a unary call. That does not suit all
+# lists: an empty GlobalSecondaryIndexOverride restores a table without its indexes.
+ABSENT_IF_EMPTY = """
+AttributeDefinitions ExpressionAttributeNames ExpressionAttributeValues GlobalSecondaryIndexUpdates
+GlobalSecondaryIndexes LocalSecondaryIndexes NonKeyAttributes Parameters SearchSchema Tags
+VectorIndexUpdates VectorIndexes
+"""
 
 
 def checked_request(operation: str, members: Mapping[str, Any]) -> dict[str, Any]:
@@ -73,14 +81,17 @@ def _check_of(kind: str) -> Check:
         return functools.partial(_choice, ENUMS[kind])
     if kind in STRUCTURES:
         checks = {member: _check_of(held) for member, held in STRUCTURES[kind].items()}
-        return functools.partial(_structure, kind, checks)
+        absent_if_empty = set(ABSENT_IF_EMPTY.split()).difference(REQUIRED.get(kind, ()))
+        return functools.partial(_structure, kind, checks, absent_if_empty)
     container, _, held = kind.removesuffix("]").partition("[")
     check: Callable[..., Any] = checked_list if container == "list" else checked_dict
     form = f"a {container} of str" if held == "string" else f"a {container}"
     return functools.partial(check, _check_of(held), form=form)
 
 
-def _structure(structure: str, checks: dict[str, Check], members: Any) -> dict[str, Any]:
+def _structure(
+    structure: str, checks: dict[str, Check], absent_if_empty: set[str], members: Any
+) -> dict[str, Any]:
     if type(members) is not dict and not isinstance(members, Mapping):
         raise must_be("a dict", members)
     copy = {}
@@ -94,6 +105,8 @@ def _structure(structure: str, checks: dict[str, Check], members: Any) -> dict[s
             copy[member] = check(value)
         except REFUSALS as refusal:
             raise at(f".{member}", refusal) from None
+        if member in absent_if_empty and not copy[member]:
+            del copy[member]
     return copy
 
 

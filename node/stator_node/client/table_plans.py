@@ -174,7 +174,7 @@ def _members(options: Mapping[str, Any], allowed: type) -> dict[str, Any]:
         if option not in allowed.__annotations__:
             known = ", ".join(allowed.__annotations__)
             raise TypeError(f"this method has no keyword {option!r}, only: {known}")
-        if value is None or (option in ("names", "values") and not value):  # DynamoDB wants none.
+        if value is None:
             continue
         if option in ("values", "start_after"):
             members[MEMBER_OF_OPTION[option]] = _typed(option, value)

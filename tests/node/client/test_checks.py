@@ -22,6 +22,32 @@ def test_any_mapping_and_iterable_become_dicts_and_lists_and_none_is_absent():
     assert checked_request("BatchGetItem", copy) == copy
 
 
+@pytest.mark.parametrize(
+    "operation, members, sent",
+    [
+        ("Scan", {"ExpressionAttributeNames": {}, "ExpressionAttributeValues": {}}, {}),
+        ("BatchExecuteStatement", {"Statements": [{"Parameters": iter(())}]}, {"Statements": [{}]}),
+        ("CreateTable", {"GlobalSecondaryIndexes": [], "LocalSecondaryIndexes": ()}, {}),
+        ("UpdateTable", {"AttributeDefinitions": [], "GlobalSecondaryIndexUpdates": []}, {}),
+    ],
+)
+def test_an_empty_member_is_absent_as_in_a_unary_call(operation, members, sent):
+    assert checked_request(operation, members) == sent
+
+
+@pytest.mark.parametrize(
+    "operation, members",
+    [
+        ("RestoreTableFromBackup", {"GlobalSecondaryIndexOverride": []}),
+        ("Scan", {"ExclusiveStartKey": {}}),
+        ("PutItem", {"Item": {"Parameters": {"L": []}}}),
+        ("TagResource", {"Tags": []}),
+    ],
+)
+def test_an_empty_member_stays_if_it_is_required_or_has_a_meaning(operation, members):
+    assert checked_request(operation, members) == members
+
+
 def test_the_copy_does_not_change_with_the_original():
     item = {"n": {"N": "1"}, "b": {"B": bytearray(b"a")}}
 

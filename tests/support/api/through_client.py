@@ -12,6 +12,7 @@ from typing_extensions import get_type_hints, is_typeddict
 
 from stator_core.errors import DynamoDBError
 from stator_node.client import BlockingClient, NotInContract, RetryPolicy, types
+from stator_node.client.checks import ABSENT_IF_EMPTY
 from support.blackbox import Stator
 
 members_of = functools.cache(get_type_hints)
@@ -20,7 +21,7 @@ members_of = functools.cache(get_type_hints)
 class ThroughClient:
     """What the client refuses to send goes by HTTP, where the server must refuse it too.
 
-    So do calls to a cache or over TLS.
+    So do calls to a cache or over TLS, and those with an empty member that the client leaves out.
     """
 
     def __init__(self):
@@ -44,7 +45,7 @@ class ThroughClient:
 
     def _send(self, model, params, request_signer, context, **_):
         port = Stator.grpc_ports.get(params["url"].rstrip("/"))
-        if port is None:
+        if port is None or has_empty_member(context["members"]):
             return None
         client = self._client(port, request_signer._credentials)
         try:
@@ -70,6 +71,14 @@ class ThroughClient:
             client = BlockingClient(*who, session_token=key.token, tls=False, retry=once)
             self._clients.setdefault(who, client)
         return self._clients[who]
+
+
+def has_empty_member(value):
+    if isinstance(value, dict):
+        return any(value.get(name) in ([], {}) for name in ABSENT_IF_EMPTY.split()) or any(
+            map(has_empty_member, value.values())
+        )
+    return isinstance(value, list) and any(map(has_empty_member, value))
 
 
 def check_type(value, kind, path):
