@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from decimal import Decimal, InvalidOperation
 from typing import Any, Literal, NamedTuple
 
-from stator_core import errors
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_node.client.calls import THROTTLES
 from stator_node.client.plans import Call, Plan
 from stator_node.client.retries import RetryPolicy
 from stator_node.client.wrong_values import NotInContract
@@ -27,11 +27,6 @@ HELD_WRITES_MAX = 2 * BATCHES_UNDER_WAY_MAX * BATCH_WRITE_REQUESTS_MAX
 HELD_BYTES_MAX = 2 * BATCHES_UNDER_WAY_MAX * BATCH_BYTES_MAX
 STALLED_SECONDS_MAX = 300.0
 UNPROCESSED = {"BatchGetItem": "UnprocessedKeys", "BatchWriteItem": "UnprocessedItems"}
-THROTTLES = (
-    errors.ProvisionedThroughputExceededException,
-    errors.ThrottlingException,
-    errors.RequestLimitExceeded,
-)
 
 
 def until_processed(

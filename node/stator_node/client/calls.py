@@ -21,13 +21,16 @@ RESEND_SECONDS_MAX: Final = 180.0
 FIRST_CONNECTION_ATTEMPTS_MAX: Final = 5
 RENEWALS_MAX: Final = 3  # in a row
 
-PASSING: Final = (
-    errors.InternalServerError,
+THROTTLES: Final = (
     errors.ProvisionedThroughputExceededException,
-    errors.ReplicatedWriteConflictException,
     errors.RequestLimitExceeded,
-    errors.ServiceUnavailable,
     errors.ThrottlingException,
+)
+PASSING: Final = (
+    *THROTTLES,
+    errors.InternalServerError,
+    errors.ReplicatedWriteConflictException,
+    errors.ServiceUnavailable,
     errors.TransactionInProgressException,
 )
 # What a gateway answers when a call's time is up. That may arrive before the caller looks.
@@ -118,7 +121,9 @@ class Call:
             raise self.timeout(is_sent=failure.may_have_run).error from error
         if self._may_retry(failure, policy):
             seconds = policy.pause_seconds(self.failures, chance())
-            if now + seconds < self.deadline:
+            # An attempt at the last moment would turn a plain throttle into an unknown outcome.
+            spare = seconds if isinstance(error, THROTTLES) and not self.is_in_doubt else 0.0
+            if now + seconds + spare < self.deadline:
                 return seconds
         if not self.is_in_doubt:
             raise error

@@ -49,6 +49,13 @@ def test_what_was_not_begun_is_tried_until_the_time_is_up(effect, refusal):
         fail(call, failure, now=28.5)
 
 
+def test_a_throttle_is_raised_rather_than_tried_with_no_time_left_for_the_answer():
+    with pytest.raises(errors.ThrottlingException):
+        fail(call_of(), THROTTLED, now=29.949)
+
+    assert fail(in_doubt(), THROTTLED, now=29.899) == 0.1  # It has nothing to lose.
+
+
 def test_an_explicit_limit_bounds_the_attempts():
     call = call_of()
     fail(call, THROTTLED, attempts_max=2)
