@@ -33,6 +33,9 @@ ADVICE_WITHOUT_TLS = {
         "{target} closed the connection before it spoke gRPC. If it expects TLS, remove tls=False "
         "from Client."
     ),
+    "http1.x server": (
+        "{target} speaks HTTP/1, as for AWS's SDKs. Pass the gRPC port, which is 8001 by default."
+    ),
 }
 
 CHANNEL_OPTIONS = (
@@ -56,6 +59,8 @@ class Target:
                 "tls must be True, False or the result of grpc.ssl_channel_credentials(), "
                 f"not {type(tls).__name__}"
             )
+        if address.startswith(("http://", "https://")):
+            raise ValueError("The target is no URL. Pass the gRPC port's address, as host:port.")
         self.address = address
         self._tls = tls
 

@@ -71,6 +71,12 @@ def test_an_expired_certificate_is_not_blamed_on_its_authority(authority):
         ask_server(serving(authority, days=-1), trusting(authority))
 
 
+@pytest.mark.long
+def test_the_port_of_http_is_named(start_stator):
+    with pytest.raises(ServiceUnavailable, match=r"speaks HTTP/1.*8001"):
+        asyncio.run(ask(start_stator().url.removeprefix("http://"), tls=False))
+
+
 @pytest.mark.parametrize("tls", [True, False])
 def test_a_closed_port_is_not_blamed_on_tls(tls):
     with pytest.raises(ServiceUnavailable, match=r"^failed to connect.*refused"):
@@ -81,3 +87,8 @@ def test_a_closed_port_is_not_blamed_on_tls(tls):
 def test_a_tls_of_another_type_is_refused_at_once(tls):
     with pytest.raises(TypeError, match="tls must be True, False or"):
         Client("localhost:1", tls=tls)
+
+
+def test_a_url_is_refused_at_once():
+    with pytest.raises(ValueError, match="host:port"):
+        Client("http://localhost:8001")
