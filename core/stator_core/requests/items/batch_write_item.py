@@ -168,7 +168,7 @@ def parse(body: dict[str, Any]) -> BatchWriteItem:
 
 def options_of(body: dict[str, Any]) -> dict[str, Any]:
     """Return the members that a part of a checked batch needs. Unknown ones may be of any size."""
-    options = {name: body[name] for name in _OPTIONS if name in body}
+    options: dict[str, Any] = {name: body[name] for name in _OPTIONS if name in body}
     if body.get(SKIP_VIOLATIONS) is True:
         options[SKIP_VIOLATIONS] = True
     return options
