@@ -13,7 +13,7 @@ import json
 from pathlib import Path
 
 from bill.sizing import EXAMPLE, sized
-from pages import bill_tables, copy_times
+from pages import bill_tables, copy_times, interface_tables
 from pages.account import account, headlines
 from pages.performance_page import Figures, builds_table, origin_of, page
 from pages.shapes_table import shapes_table
@@ -39,9 +39,12 @@ def main() -> None:
 def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
     shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
+    interfaces = interface_tables.of_page(figures["interfaces"])
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(figures, account(figures), shapes, soaks),
+        "docs/performance.md": page(
+            figures, account=account(figures), shapes=shapes, soaks=soaks, **interfaces
+        ),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"headlines": headlines(figures)}),
         SIZING: with_blocks(SIZING, sizing(figures)),

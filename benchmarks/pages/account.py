@@ -8,6 +8,7 @@ from string import Template
 from bill import charges
 from bill.charges import of_stator, total
 from bill.sizing import EXAMPLE, sized
+from pages import interface_tables
 from pages.bill_tables import DYNAMODB, LOADS, below, break_even, request_milliseconds
 from pages.performance_page import Figures, milliseconds, text_table, whole
 
@@ -36,6 +37,7 @@ def headlines(figures: Figures) -> str:
     dollars = total(of_stator(measured, EXAMPLE))
     return _template("headlines").substitute(
         figures["origin"],
+        **interface_tables.of_readme(figures["interfaces"]),
         peers=_peers(figures["speed"]["servers"]),
         spread=f"{figures['partitions-100']['lines'][SPREAD]['ratio']:.2f}",
         write_cpu=milliseconds(write),

@@ -48,13 +48,14 @@ OVERLOAD = {
 }
 
 
-def page(figures: Figures, account: str, shapes: str, soaks: str) -> str:
+def page(figures: Figures, **texts: str) -> str:
+    """`texts` are the parts of the template that other modules write."""
     template = Path(__file__).with_name("performance.template").read_text(encoding="utf-8")
     origin, failovers = figures["origin"], figures["failover"]
     return Template(template).substitute(
         origin,
         **{name: ratio_table(figures, parts) for name, parts in RATIOS.items()},
-        account=account,
+        **texts,
         origins=origins(figures),
         items=whole(origin["items"]),
         speed=speed_table(figures["speed"]["servers"], origin["clients"]),
@@ -64,8 +65,6 @@ def page(figures: Figures, account: str, shapes: str, soaks: str) -> str:
         failover=f"{statistics.median(failovers):.1f}",
         longest_failover=f"{max(failovers):.1f}",
         copies=copies_table(figures),
-        shapes=shapes,
-        soaks=soaks,
         fixture=fixture_table(figures["fixture"]),
     )
 

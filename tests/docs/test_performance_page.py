@@ -90,12 +90,42 @@ def test_the_sizing_page_computes_the_times_of_copies(tmp_path: Path) -> None:
     assert "| plain | 40 minutes | 2.8 hours |" in text
 
 
-def test_the_page_is_short_and_dates_only_its_runs_and_has_no_aims() -> None:
+def test_the_interfaces_have_their_ratios_and_a_missed_aim_is_marked(tmp_path: Path) -> None:
+    figures = json.loads(text_of(FIGURES))
+    aims, server, python = (figures["interfaces"][it] for it in ("aims", "server", "python"))
+    aims["stream"] = {"get": [0.5, 0.6, 3.0], "put": [0.9, 1.1, 1.2]}
+    aims["page"] = {"": [1.2, 1.3, 1.9]}
+    aims["rate"] = {"async": [9.0], "blocking": [4.9]}
+    aims["shares"] = {"unary": [0.1, 0.35, 0.4]}
+    for interface, microseconds in (("http", 2_000), ("unary", 9_000), ("stream", 1_500)):
+        server["Scan"]["nested"][interface]["microseconds"] = microseconds
+    for times, kinds in enumerate(python.values(), start=1):
+        kinds["large"] = {
+            "boto3": {"rate": 2},
+            "async": {"rate": 2 * times},
+            "blocking": {"rate": 1},
+        }
+    (tmp_path / "figures").write_text(json.dumps(figures))
+
+    write_pages(tmp_path / "figures", tmp_path)
+
+    text = text_of(PAGE, tmp_path).replace("\N{EN DASH}", "-")
+    assert "| get 0.60 (0.50-3.00); put 1.10 (0.90-1.20) | at most 1.0: **missed** |" in text
+    assert "| 1.30 (1.20-1.90) | at most 1.3 |" in text
+    assert "blocking 4.90 (4.90-4.90) | at least 5: **missed** |" in text
+    assert "| unary 0.35 (0.10-0.40) | at least 0.35 |" in text
+    costs = {row[0]: row[1:] for row in table_rows(text, "operation")}
+    assert costs["Scan"][3:6] == ["2,000", "4.5", "0.75"]
+    assert [row[3] for row in table_rows(text, "client")] == ["7.5 (1.0-14.0)", "0.5 (0.5-0.5)"]
+
+
+def test_the_page_is_short_and_dates_only_its_runs_and_has_aims_only_for_interfaces() -> None:
     text = text_of(PAGE)
+    sections = [it for it in text.split("\n## ") if re.search(r"\baims?\b", it, re.IGNORECASE)]
 
     assert len(text.splitlines()) <= 300
     assert len(re.findall(r"\b20\d\d-\d\d-\d\d\b", text)) == text.count("from commit `")
-    assert not re.search(r"\baims?\b", text, re.IGNORECASE)
+    assert [it.partition("\n")[0] for it in sections] == ["HTTP, gRPC and the Python client"]
 
 
 def test_each_ratio_is_the_quotient_of_its_figures_and_within_its_spread() -> None:
