@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 
@@ -50,6 +51,16 @@ CHANNEL_OPTIONS = (
 )
 
 
+@functools.cache
+def _keep_grpc_running() -> grpc.Channel:
+    """Hold a channel that never connects, for the life of the process.
+
+    When its last channel is closed, gRPC shuts down in a thread of its own. A child that is forked
+    meanwhile inherits that thread's locks, and hangs at its first call.
+    """
+    return grpc.insecure_channel("localhost:0")
+
+
 class Target:
     """Where the gateways are, and whether they speak TLS."""
 
@@ -66,6 +77,7 @@ class Target:
 
     def open_channel(self) -> grpc.Channel:
         """Return a channel, which connects for its first stream."""
+        _keep_grpc_running()
         if self._tls is False:
             return grpc.insecure_channel(self.address, CHANNEL_OPTIONS)
         credentials = grpc.ssl_channel_credentials() if self._tls is True else self._tls
