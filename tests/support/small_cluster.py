@@ -242,7 +242,7 @@ class SmallCluster:
     async def lose_record(self) -> None:
         """Another supervisor, on a control store that has lost the records of all features."""
         await self._end_supervisor()
-        kept = b"table/", b"deleted/", b"identifiers", b"supervisor"
+        kept = b"table/", b"deleted/", b"identifiers", b"revisions", b"supervisor"
         lost = [name for name, _ in records_in(self.folder) if not name.startswith(kept)]
         self.store.write([("meta", name, None) for name in lost], sync=True)
         await self.begin_supervisor_anew()

@@ -13,7 +13,8 @@ from stator_node.roles.settings import LocalSettings
 # How the keys of the family "meta" begin that no deferred part reads. Any other key counts as a
 # record of such a part, so one that is missing here only makes a start slower.
 OF_EVERY_START: Final = (
-    *(b"table/", b"identifiers", b"figures/", b"stream/", b"expiries/", b"stamps", b"probe"),
+    *(b"table/", b"identifiers", b"revisions"),
+    *(b"figures/", b"stream/", b"expiries/", b"stamps", b"probe"),
     *(b"memo/", b"account/", b"past/", b"check/", b"deleted/", b"clock/", b"migrations"),
 )
 

@@ -26,7 +26,8 @@ from stator_core.model.formats import change_format, transaction_format
 from stator_core.model.formats.entry_format import StoredFamily
 from stator_core.model.keys.bounds import bound_key
 from stator_core.model.tables import table
-from stator_core.model.tables.deletion_order import Stage, deletion_order, stage_of
+from stator_core.model.tables.deletion_order import deletion_order
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from stator_core.evidence import Evidence
-from stator_core.model.tables.deletion_order import Stage, deletion_order, name_order, stage_of
+from stator_core.model.tables.deletion_order import deletion_order, name_order
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
 
 

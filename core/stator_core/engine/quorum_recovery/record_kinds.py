@@ -38,6 +38,7 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "table": Reconciled("supervisor"),
     "deleted": Reconciled("supervisor"),
     "identifiers": Reconciled("supervisor"),
+    "revisions": Reconciled("supervisor"),
     "supervisor": Reconciled("supervisor"),
     "recoveries": Reconciled("supervisor"),
     "archive": Reconciled("archive"),

@@ -10,7 +10,8 @@ from typing import Any
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.quorum_recovery.record import OF_DELETED, Recovery
-from stator_core.model.tables.deletion_order import Stage, name_order, stage_of
+from stator_core.model.tables.deletion_order import name_order
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 

@@ -10,7 +10,7 @@ from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.feeds.deleted_tables import have_expired
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.feeds.stream_shards import Shards
-from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
 
 

@@ -251,6 +251,9 @@ class Table(Record):
     triggers: tuple[TableTrigger, ...] = ()
     deletion: Deletion | None = None
     undeletion: Undeletion | None = None
+    # Given by the catalog at each save, from the pool's one counter. 0: from before revisions.
+    # Descriptions that say the same are equal, whatever their revisions.
+    revision: int = field(default=0, compare=False)
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)

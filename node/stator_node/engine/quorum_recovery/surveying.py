@@ -24,7 +24,7 @@ from stator_core.model.formats import item_format, transaction_format
 from stator_core.model.formats.transaction_format import DECISION, DIGEST_BYTES, LOCK
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.keys.keys import stored_key_attributes
-from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.hosted_replica import HostedReplica

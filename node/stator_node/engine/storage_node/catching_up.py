@@ -15,7 +15,8 @@ from typing import Any
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
 from stator_core.engine.partitions.state import table_of
-from stator_core.model.tables.deletion_order import Stage, furthest, stage_of
+from stator_core.model.tables.deletion_order import furthest
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode

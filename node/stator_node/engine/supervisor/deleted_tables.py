@@ -16,7 +16,7 @@ from stator_core.engine.placement.types import Reason
 from stator_core.engine.quorum_recovery.survey import deletion_needs_partitions
 from stator_core.errors import ResourceInUseException
 from stator_core.model.feeds.ended_streams import StreamsEnded, streams_expired, streams_trimmed
-from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED, DELETED_MARK, without_index
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of

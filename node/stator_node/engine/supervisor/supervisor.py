@@ -45,7 +45,7 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import OLDEST
 from stator_core.model.evidence.replicas import deletion_recorded
 from stator_core.model.tables import status as table_status
-from stator_core.model.tables.deletion_order import Stage, stage_of
+from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action

@@ -3,9 +3,10 @@
     table/NAME           the descriptor as JSON (`table.to_json`), in the item format
     deleted/IDENTIFIER   the same of a deleted table of which anything is left (`tables/deleted.py`)
     identifiers          the next table or index identifier, 8 bytes
+    revisions            the last revision that a descriptor got, 8 bytes
 
 `lifecycle.py` writes descriptors, and every request reads them from memory. Invariants: what is in
-memory is on disk; an identifier is never given twice, not even after a crash.
+memory is on disk; no identifier or revision is ever given twice, not even after a crash.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from stator_node.interfaces import ItemStore, Operation
 TABLE_PREFIX = b"table/"
 DELETED_PREFIX = b"deleted/"
 IDENTIFIERS_KEY = b"identifiers"
+REVISIONS_KEY = b"revisions"
 FIRST_IDENTIFIER = 1
 
 # Data operations serve a table in these states (AWS: TableStatus).
@@ -93,8 +95,10 @@ class Catalog:
         self.with_policies |= names_with_policies((), self.deleted.values())
         stored_next = store.get_from("meta", IDENTIFIERS_KEY)
         self._next = FIRST_IDENTIFIER if stored_next is None else int.from_bytes(stored_next, "big")
+        self._revision = int.from_bytes(store.get_from("meta", REVISIONS_KEY) or b"", "big")
         for descriptor in (*self.tables.values(), *self.deleted.values()):
             self._pass_identifiers(descriptor)
+            self._revision = max(self._revision, descriptor.revision)
         # Where a successor would go on. `_next` is ahead of it after a change that was refused.
         self.next_identifier = self._next
 
@@ -152,14 +156,17 @@ class Catalog:
             self._next += 1
             yield identifier
 
-    def save(self, descriptor: Table) -> None:
-        """Make a descriptor durable and current. Raises StorageFailed.
+    def save(self, descriptor: Table) -> Table:
+        """Make a descriptor durable and current, and return it with its new revision.
+
+        Raises StorageFailed.
 
         The sync blocks the event loop: table operations are rare, and this keeps them in order.
         """
         self._pass_identifiers(descriptor)
         if descriptor.undeletion is not None and descriptor.identifier in self.deleted:
             descriptor = with_name_order(descriptor, next(self.identifiers()))
+        descriptor = self._revised(descriptor)
         operations: list[Operation] = [
             descriptor_operation(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
@@ -171,6 +178,7 @@ class Catalog:
             self.forget_deleted(kept)
         self.next_identifier = self._next
         self._remember(descriptor)
+        return descriptor
 
     def withdraw(self, name: str) -> None:
         """Stop serving a table in DELETING, because its items are about to be deleted."""
@@ -181,8 +189,9 @@ class Catalog:
         self._store.write([("meta", TABLE_PREFIX + name.encode(), None)], sync=True)
         self._forget(name)
 
-    def save_deleted(self, descriptor: Table) -> None:
-        """Store a deleted table's descriptor, and free its name. Raises StorageFailed."""
+    def save_deleted(self, descriptor: Table) -> Table:
+        """Like `save`, for a deleted table. It frees the name."""
+        descriptor = self._revised(descriptor)
         operations = [descriptor_operation(deleted_key(descriptor), descriptor)]
         named = self.tables.get(descriptor.name)
         is_named = named is not None and named.identifier == descriptor.identifier
@@ -192,6 +201,7 @@ class Catalog:
         self.note_deleted(descriptor)
         if is_named:
             self._forget(descriptor.name)
+        return descriptor
 
     def remove_deleted(self, descriptor: Table) -> None:
         """Forget a deleted table once nothing of it is left. Raises StorageFailed."""
@@ -230,7 +240,13 @@ class Catalog:
         """Return whether there is a catalog in a store, or was once."""
         return store.get_from("meta", IDENTIFIERS_KEY) is not None
 
+    def _revised(self, descriptor: Table) -> Table:
+        """A write that fails keeps its revision too, because it may have reached the disk."""
+        self._revision += 1
+        return descriptor.changed(revision=self._revision)
+
     def _write(self, operations: list[Operation], descriptor: Table) -> None:
+        operations = [*operations, revisions_operation(descriptor.revision)]
         if self.feeds is None:
             self._store.write(operations, sync=True)
         else:
@@ -265,6 +281,10 @@ class Catalog:
 def descriptor_operation(key: bytes, descriptor: Table) -> Operation:
     payload = orjson.dumps(table.to_json(descriptor))
     return "meta", key, item_format.encode_record(key, payload)
+
+
+def revisions_operation(last: int) -> Operation:
+    return "meta", REVISIONS_KEY, last.to_bytes(8, "big")
 
 
 def deleted_key(descriptor: Table) -> bytes:

@@ -94,6 +94,28 @@ def test_an_identifier_is_never_given_twice() -> None:
     assert len(set(given)) == len(given)
 
 
+def test_every_save_takes_the_next_revision_whatever_it_is_given() -> None:
+    catalog = Catalog(MemoryItemStore())
+    music = catalog.save(new_table(catalog, "Music").changed(revision=70))
+    books = catalog.save(new_table(catalog, "Books"))
+    deleted = catalog.save_deleted(music.changed(status="DELETED"))
+
+    assert [table.revision for table in (music, books, deleted)] == [1, 2, 3]
+    assert catalog.tables["Books"] is books
+    assert catalog.deleted[music.identifier] is deleted
+
+
+def test_a_names_next_table_has_a_greater_revision_though_the_first_is_gone() -> None:
+    store = MemoryItemStore()
+    catalog = Catalog(store)
+    first = catalog.save_deleted(catalog.save(new_table(catalog, "Music")))
+    catalog.remove_deleted(first)
+    store.lose_power()
+    catalog = Catalog(store)
+
+    assert catalog.save(new_table(catalog, "Music")).revision > first.revision
+
+
 def test_identifiers_stay_above_those_in_use_whatever_the_counter_says() -> None:
     store = MemoryItemStore()
     catalog = Catalog(store)
