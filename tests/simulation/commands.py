@@ -138,7 +138,7 @@ class Commands:
         newest: dict[int, dict[str, Any]] = {}
         for node in self.cluster.console.view.fresh():
             for partition_id, heard in node.replicas.items():
-                replica = heard.said
+                replica = heard.received
                 known = newest.get(partition_id)
                 if replica["serves"] and (known is None or known["term"] < replica["term"]):
                     newest[partition_id] = {**replica, "on": node.node_id}
@@ -325,8 +325,8 @@ class Commands:
             for partition_id in replica["absorbed"]
         }
         for node in self.cluster.console.view.fresh():
-            held = [(it, heard.said["replica_id"]) for it, heard in node.replicas.items()]
-            held += [(it["partition_id"], it["replica_id"]) for it in node.report.get("empty", ())]
+            held = [(it, heard.replica_id) for it, heard in node.replicas.items()]
+            held += [(it.partition_id, it.replica_id) for it in node.report.empty]
             for partition_id, replica_id in held:
                 absorber = absorbers.get(partition_id)
                 if absorber is not None and absorber.replica_on(node.node_id) is None:

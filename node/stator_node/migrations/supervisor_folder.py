@@ -24,7 +24,8 @@ from stator_core.engine.system_partition.birth import Birth, incarnation_of_migr
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
 from stator_core.model.formats import log_format
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
-from stator_node.engine.cluster_client.reports import ReportedReplica, identifiers_of
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.storage.folder import FolderRefused
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.supervisor import record as supervisor_record
@@ -142,7 +143,7 @@ class Move:
                     f"the supervisor's directory is an old copy: it never gave identifier {newest},"
                     f" which node {replica.node_id} holds. Put the newest directory back"
                 )
-            taken = max([replica.descriptor.partition_id, *replica.said["absorbed"]])
+            taken = max([replica.descriptor.partition_id, *replica.absorbed])
             record.next_partition_id = max(record.next_partition_id, taken + 1)
         return record
 

@@ -36,7 +36,8 @@ if TYPE_CHECKING:
     from stator_core.engine.quorum_recovery.record_kinds import Reconciler
     from stator_core.engine.quorum_recovery.rewind import Rewind
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
-    from stator_node.engine.cluster_client.reports import NodeView, ReportedReplica
+    from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+    from stator_node.engine.cluster_client.reports import NodeView
     from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.engine.supervisor.supervisor import Supervisor
 

@@ -157,7 +157,7 @@ def any_replica_confirms_a_policy(patch):
 def without_a_leader_any_report_counts(patch):
     def choose(_self, _identifier, replicas, led):
         has_leader = bool(list(led))
-        best = max(replicas, key=lambda each: has_leader and each.said["leads"])
+        best = max(replicas, key=lambda each: has_leader and each.leads)
         return has_leader, best.table
 
     patch.setattr(NewestDescriptions, "choose", choose)

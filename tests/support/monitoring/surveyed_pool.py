@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from types import SimpleNamespace
 
-from stator_core.engine.placement.types import NodeState
+from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transport.links import Address
@@ -54,16 +54,21 @@ class SurveyedPool:
             said = {"replica_id": member.replica_id, "leads": place == 0, "term": 1}
             said |= {"applied": 10 - place, "last": 10, "size_bytes": 1_000, "item_count": 5}
             said["operations_per_second"] = 0 if place else descriptor.partition_id
-            replica = ReportedReplica(member.node_id, said, descriptor, table, 0.0)
+            replica = ReportedReplica(
+                node_id=member.node_id, descriptor=descriptor, table=table, **said
+            )
             self.view.nodes[member.node_id].replicas[descriptor.partition_id] = replica
 
     def fill(self, node_id: str, partition_id: int, **receiving) -> None:
         """This replica waits for a snapshot, or with `receiving` gets one."""
         node = self.view.nodes[node_id]
-        node.report.setdefault("rebuilding", []).append(partition_id)
-        said = node.replicas[partition_id].said
-        said |= {"rebuilding": True} | ({"receiving": receiving} if receiving else {})
-        said |= {"descriptor": {"table_name": self.names[0]}, "table": {"status": "ACTIVE"}}
+        node.report = replace(node.report, rebuilding=(*node.report.rebuilding, partition_id))
+        arriving = Receiving(**receiving) if receiving else None
+        replica = node.replicas[partition_id]
+        descriptor = replace(replica.descriptor, table_name=self.names[0])
+        node.replicas[partition_id] = replace(
+            replica, descriptor=descriptor, rebuilding=True, receiving=arriving
+        )
 
     async def answer(self, **members) -> bytes:
         return await self.overview.describe(members, None)

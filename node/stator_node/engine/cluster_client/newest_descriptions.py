@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from stator_core.model.tables.deletion_order import furthest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 
 
 class NewestDescriptions:
@@ -35,8 +35,8 @@ class NewestDescriptions:
         Returns None for a deleted table, since another table may have its name by now.
         """
         before, newest = self._newest.get(identifier, {}), dict[int, tuple[int, Table]]()
-        for each in sorted(replicas, key=lambda each: each.said["leads"]):
-            partition_id, epoch = each.descriptor.partition_id, each.said["description_epoch"]
+        for each in sorted(replicas, key=lambda each: each.leads):
+            partition_id, epoch = each.descriptor.partition_id, each.description_epoch
             known = newest.get(partition_id) or before.get(partition_id)
             newest[partition_id] = known if known and known[0] > epoch else (epoch, each.table)
             if each.is_unconfirmed and newest[partition_id][0] == epoch:
@@ -92,7 +92,7 @@ class NewestDescriptions:
         following: dict[int, set[str]] = {}
         for each in replicas(identifier):
             nodes = following.setdefault(each.descriptor.partition_id, set())
-            if each.said.get("leader") is not None:
+            if each.leader is not None:
                 nodes.add(each.node_id)
             voters = each.descriptor.voters
             if surely_leads(each) or 2 * sum(it.node_id in nodes for it in voters) > len(voters):

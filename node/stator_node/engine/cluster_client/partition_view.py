@@ -24,13 +24,12 @@ from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica, parse_replica
 from stator_node.engine.cluster_client.reports import (
     FeedView,
     NodeView,
-    ReportedReplica,
     identifiers_of,
     newest_feeds,
-    parse_replica,
     replicas_in,
     statistics_of,
 )
@@ -135,8 +134,7 @@ class PartitionView:
 
     def leads(self, replica: ReportedReplica) -> bool:
         """Return whether the replica reports that it leads, and its node's report is recent."""
-        leads: bool = replica.said["leads"] and replica.node_id in self._believed
-        return leads
+        return replica.leads and replica.node_id in self._believed
 
     def nearest(self, partition: PartitionDescriptor) -> str | None:
         """Return a reachable voter's node, in this process's zone if possible, or None."""
@@ -207,17 +205,18 @@ class PartitionView:
 
     def _rank_of_count(self, replica: ReportedReplica) -> tuple[Any, ...]:
         """A gateway fetches figures only on demand, so those of a silent pod may be days old."""
-        said = replica.said
-        is_current = not (self.nodes[replica.node_id].has_missed_poll or said.get("rebuilding"))
-        return replica.has_counted, is_current, said["term"], said["leads"]
+        is_current = not (self.nodes[replica.node_id].has_missed_poll or replica.rebuilding)
+        return replica.has_counted, is_current, replica.term, replica.leads
 
     def _take_replicas(self, node: NodeView, report: dict[str, Any], *, is_first: bool) -> None:
         """Keep the replicas that a report lists, and drop those that the node no longer holds."""
-        started_at = self._clock.now() - report.get("life", 0) / 1000
+        started_at = self._clock.now() - node.report.life / 1000
         here: set[int] = set(report.get("held", ()))
-        for said in replicas_in(report):
+        for received in replicas_in(report):
             try:
-                replica = parse_replica(node.node_id, said, started_at, self._like(node, said))
+                replica = parse_replica(
+                    node.node_id, received, started_at, self._like(node, received)
+                )
             except (ValueError, KeyError, TypeError) as error:
                 logger.error("node %s reports what cannot be read: %r", node.node_id, error)
                 continue
@@ -232,9 +231,9 @@ class PartitionView:
             if (doubted := node.replicas.get(node.doubted.pop())) is not None:
                 self._note_lead(doubted)
 
-    def _like(self, node: NodeView, said: dict[str, Any]) -> list[ReportedReplica]:
-        """Return known replicas whose descriptor or table `said` may share, to save parsing."""
-        descriptor = said["descriptor"]
+    def _like(self, node: NodeView, received: dict[str, Any]) -> list[ReportedReplica]:
+        """Return known replicas whose descriptor or table `received` may share, to save parsing."""
+        descriptor = received["descriptor"]
         partition_id = descriptor["partition_id"]
         of_table = self._by_table.get(descriptor["table_identifier"], {}).values()
         found = node.replicas.get(partition_id), self._by_partition.get(partition_id)
@@ -243,7 +242,7 @@ class PartitionView:
     def _keep(self, node: NodeView, replica: ReportedReplica) -> None:
         partition_id = replica.descriptor.partition_id
         known = node.replicas.get(partition_id)
-        if known is not None and known.said == replica.said:
+        if known is not None and known.received == replica.received:
             return
         is_news = known is None or not replica.routes_like(known)
         if known is not None and is_news:
@@ -257,9 +256,9 @@ class PartitionView:
             self._changed.add(identifier)
 
     def _note_lead(self, replica: ReportedReplica) -> None:
-        if replica.said["leads"]:
+        if replica.leads:
             partition_id = replica.descriptor.partition_id
-            self.hints.note(LeaderHint(partition_id, replica.node_id, replica.said["term"]))
+            self.hints.note(LeaderHint(partition_id, replica.node_id, replica.term))
 
     def _drop(self, node: NodeView, partition_id: int) -> None:
         identifier = node.replicas.pop(partition_id).descriptor.table_identifier
@@ -314,7 +313,7 @@ class PartitionView:
     def _surely_leads(self, replica: ReportedReplica) -> bool:
         """Return whether a lead has lasted: a replaced leader that thaws claims it for a second."""
         since, node = self._combined_at.get(replica.node_id), self.nodes[replica.node_id]
-        if since is None or node.heard_at is None or not replica.said.get("serves"):
+        if since is None or node.heard_at is None or not replica.serves:
             return False
         return self.leads(replica) and node.heard_at - since > FIRST_REPORTS_SECONDS
 
@@ -333,7 +332,7 @@ class PartitionView:
         leaders = [each for each in replicas if self.leads(each)]
         led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
         reports = [
-            PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
+            PartitionReport(each.node_id, each.descriptor, self.leads(each), each.term)
             for each in (*leaders, *[it for it in replicas if id(it.descriptor) not in led])
         ]
         maps, hints = partition_map.from_reports(reports)
@@ -352,4 +351,4 @@ class PartitionView:
     def _writers_of(self, identifier: int) -> list[ReportedReplica]:
         """Return the leaders that can store a new description: one frozen for a merge cannot."""
         replicas = self.replicas_of(identifier)
-        return [each for each in replicas if self.leads(each) and not each.said.get("frozen_for")]
+        return [each for each in replicas if self.leads(each) and not each.frozen_for]

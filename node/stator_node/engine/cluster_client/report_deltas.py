@@ -25,8 +25,8 @@ from stator_node.engine.cluster_client.reports import NodeView
 FIGURES: Final = "figures"
 CHANGES: Final = "changes"
 REMOVED: Final = "removed"
-# These members of a report say nothing about the next one.
-OF_ONE_REPORT: Final = "partitions", "system", "held", "members"
+# These members of a report do not describe the pod, and say nothing about the next report.
+OF_ONE_REPORT: Final = frozenset(("book", "is_whole", "partitions", "system", "held", "members"))
 
 
 class VersionedMembers:
@@ -77,14 +77,18 @@ def changed(members: Members, changes: Members) -> Members:
     return result
 
 
+def of_pod(report: Members) -> Members:
+    """Return those members of a long report that are a `NodeReport`."""
+    return {name: value for name, value in report.items() if name not in OF_ONE_REPORT}
+
+
 def long_form(report: Members, node: NodeView) -> Members:
     """Complete a short report with what is known of its node. A long one is returned as it is."""
     if CHANGES not in report:
         return report
-    pod = {name: value for name, value in node.report.items() if name not in OF_ONE_REPORT}
-    completed: Members = pod | report | {"is_whole": False}
+    completed: Members = node.received | report | {"is_whole": False}
     renewed = [
-        changed(known.said, changes)
+        changed(known.received, changes)
         for partition_id, changes in completed.pop(FIGURES, {}).items()
         if (known := node.replicas.get(int(partition_id))) is not None
     ]

@@ -21,14 +21,17 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core import records
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
+from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.engine.cluster_client import heard_zones
+from stator_node.engine.cluster_client.node_report import NodeReport
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_view import FIRST_REPORTS_SECONDS, PartitionView
 from stator_node.engine.cluster_client.problem_notes import NOTE, ProblemNotes, of_running
-from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, long_form
+from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, long_form, of_pod
 from stator_node.engine.cluster_client.reports import (
     NodeView,
 )
@@ -46,16 +49,14 @@ WHOLE_REPORT_SECONDS: Final = 0.1  # the timeout of a first report, for each pod
 REPORTS_PER_SECOND = 40  # from a pool without news to one reader; larger pools are long-polled
 HELD_SECONDS_MAX: Final = 3.0
 LOOK_SECONDS: Final = 0.05
-# The members of a node's report.
-TRANSACTIONS: Final = "transactions"  # the tables that a node's locks wait for
-SUPERVISORS: Final = "supervisors"  # the greatest epoch that it has seen: `epoch_requests.py`
-RESOURCES: Final = "resources"  # its CPU time and its disk's size
-EXCLUDED: Final = "excluded"  # whom a quorum recovery has excluded, if anybody
-MARK: Final = "mark"  # of its volume: `volume_watch.py`
-UNREACHED: Final = "unreached"  # the nodes that it cannot call
-LOG_ROUND: Final = "log_round"  # `log_level/rounds.py`
-# The newest format level that a node supports, that of its directory, and by name the level of each
-# older process that is connected to it.
+# The names under which parts of a node write the members of its `NodeReport`.
+TRANSACTIONS: Final = "transactions"
+SUPERVISORS: Final = "supervisors"
+RESOURCES: Final = "resources"
+EXCLUDED: Final = "excluded"
+MARK: Final = "mark"
+UNREACHED: Final = "unreached"
+LOG_ROUND: Final = "log_round"
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
 NOT_INFORMED: Final = "The storage pods that may know of it have not been heard yet: try again."
 
@@ -263,7 +264,7 @@ class ClusterView(PartitionView):
         if node.book is None:  # A whole report, and all pods' may have to be read at once.
             asked, seconds = b"", max(REPORT_SECONDS_MAX, len(self.nodes) * WHOLE_REPORT_SECONDS)
         else:
-            if reached := list(filter(self.links.is_up, node.report.get(UNREACHED, ()))):
+            if reached := list(filter(self.links.is_up, node.report.unreached)):
                 more = {**more, "reached": reached}  # Shows whether a node is cut off or dead.
             figures = node.figures_version if with_figures else None
             asked = orjson.dumps({"book": node.book, FIGURES: figures, **more, **self._note()})
@@ -291,28 +292,27 @@ class ClusterView(PartitionView):
             node.figures_version = node.book[1]
         return True
 
-    def _take(self, node: NodeView, report: dict[str, Any]) -> None:
-        """Apply a node's report, which lists its changed replicas or all of them."""
+    def _take(self, node: NodeView, answer: Members) -> None:
+        """Apply a report in its long form, which lists a node's changed replicas or all of them."""
         is_first, node.heard_at = node.heard_at is None, self._clock.monotonic()
-        node.pod = report.get("pod", "")
-        node.members = report.get("members", node.members)
-        if report.get("members"):
+        before, node.received = node.report, of_pod(answer)
+        report = node.report = records.from_json(NodeReport, node.received)
+        node.pod = report.pod
+        node.members = answer.get("members", node.members)
+        if answer.get("members"):
             self._unlisted = self.nodes.keys() - node.members.keys()
         self._unlisted.discard(node.node_id)
-        supervisor = report.get(SUPERVISORS, {})
-        if supervisor.get("epoch", 0) >= self.epoch:
-            self.epoch = supervisor.get("epoch", 0)
-            self.supervisor_host = supervisor.get("host") or self.supervisor_host
-        self._take_replicas(node, report, is_first=is_first)
-        for node_id in set(node.report.get(UNREACHED, ())).difference(report.get(UNREACHED, ())):
+        if report.supervisors.epoch >= self.epoch:
+            self.epoch = report.supervisors.epoch
+            self.supervisor_host = report.supervisors.host or self.supervisor_host
+        self._take_replicas(node, answer, is_first=is_first)
+        for node_id in set(before.unreached).difference(report.unreached):
             self.links.note_sign_of_life(node_id)
-        self.links.raise_format_level(report.get(STORED_LEVEL, 0))
-        self.links.hello.marks.note(node.node_id, report.get(MARK, 0))
-        log_round = report.get(LOG_ROUND)
-        is_new_round = log_round is not None and log_round != node.report.get(LOG_ROUND)
-        node.report = report
+        self.links.raise_format_level(report.stored_format_level)
+        self.links.hello.marks.note(node.node_id, report.mark)
+        is_new_round = report.log_round is not None and report.log_round != before.log_round
         if is_new_round and self.on_log_round is not None:
             self.on_log_round(node)
-        node.book = report.get("book")
-        if EXCLUDED in report:
-            self.links.hello.excluded.learn(report[EXCLUDED])
+        node.book = answer.get("book")
+        if report.excluded is not None:
+            self.links.hello.excluded.learn(report.excluded)

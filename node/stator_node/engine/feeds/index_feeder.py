@@ -27,7 +27,6 @@ import asyncio
 import logging
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import partial
 
 from stator_core.clock import milliseconds_of
@@ -41,6 +40,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_node import machine, maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered, span_of
+from stator_node.engine.cluster_client.reported_replica import IndexLag
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
@@ -72,17 +72,6 @@ UNSAVED_BYTES_MAX = 256 * ENTRY_BYTES  # Each change counts ENTRY_BYTES more tha
 EXAMINED_BYTES_MAX = 1 << 20  # Counted likewise. The consumers read a larger batch in slices.
 
 assert SAVE_SECONDS + 2 * index_entries.BATCH_SECONDS_MAX < index_entries.TOMBSTONE_SECONDS
-
-
-@dataclass(frozen=True, slots=True)
-class IndexLag:
-    """How far an index is behind one partition: its oldest waiting change, and how many wait.
-
-    `records` counts at most one batch.
-    """
-
-    seconds: float
-    records: int
 
 
 class IndexFeeder:

@@ -17,11 +17,11 @@ from collections.abc import Mapping
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
-from stator_core.json_types import Members
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
 from stator_core.model.formats.item_format import Damaged
 from stator_node import maintenance
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.reports import holds_everywhere
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.group_commit import Group
@@ -59,9 +59,9 @@ def _is_fed(state: PartitionState, view: ClusterView) -> bool:
     identifier = state.descriptor.table_identifier
     names = [each.name for each in state.table.global_indexes if each.identifier == identifier]
 
-    def is_level(leader: Members) -> bool:
-        lags = leader.get("index_lags", {})
-        return all(name in lags and lags[name]["seconds"] < BATCH_SECONDS_MAX for name in names)
+    def is_level(leader: ReportedReplica) -> bool:
+        lags = leader.index_lags
+        return all(name in lags and lags[name].seconds < BATCH_SECONDS_MAX for name in names)
 
     return holds_everywhere(view.leaders_of(state.table.identifier), is_level)
 

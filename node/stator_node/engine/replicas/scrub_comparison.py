@@ -9,9 +9,9 @@ client reads. Invariant: equal logs give equal digests, whatever else happens me
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 DIGESTS_MAJORITY = 2
 # The bodies of a SCRUB request and its log entry. The second leaves CloudWatch's minutes out of the
@@ -36,37 +36,36 @@ class Digested(NamedTuple):
     memory: bytes = b""
 
 
-def _comparable(reports: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return the reports with digests, if there are three or more, and all are of one index."""
-    scrubbed = [report for report in reports if report.get("scrubbed") is not None]
-    indexes = {report["scrubbed"]["index"] for report in scrubbed}
-    return scrubbed if len(scrubbed) > DIGESTS_MAJORITY and len(indexes) == 1 else []
+def _comparable(digests: Mapping[int, Scrubbed]) -> list[Scrubbed]:
+    """Return the digests if there are three or more, and all are of one index."""
+    indexes = {scrubbed.index for scrubbed in digests.values()}
+    return list(digests.values()) if len(digests) > DIGESTS_MAJORITY and len(indexes) == 1 else []
 
 
-def undecided_at(reports: Sequence[dict[str, Any]]) -> int | None:
+def undecided_at(digests: Mapping[int, Scrubbed]) -> int | None:
     """Return the index of a scrub whose digests differ without any being outvoted, or None."""
-    results = [report["scrubbed"] for report in _comparable(reports)]
-    if len({each["digest"] for each in results}) < 2 or outvoted(reports):
+    results = _comparable(digests)
+    if len({scrubbed.digest for scrubbed in results}) < 2 or outvoted(digests):
         return None
-    return int(results[0]["index"])
+    return results[0].index
 
 
-def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
+def outvoted(digests: Mapping[int, Scrubbed]) -> Iterable[int]:
     """Return the ids of the replicas whose digest differs from the majority's.
 
-    `reports` are those of one partition. The result is empty unless at least three have digests,
+    `digests` are those of one partition, by replica id. The result is empty unless there are three,
     all of one index, and a majority agrees. Otherwise nobody can say who is right.
 
     Wrong checksums count before majorities, because a snapshot of the last copy may have doubled
     them. Such replicas are returned one for each scrub, so that the partition keeps its quorum.
     """
-    if not (scrubbed := _comparable(reports)):
+    if not (results := _comparable(digests)):
         return ()
-    damaged = {it["scrubbed"]["digest"] for it in scrubbed if it["scrubbed"]["is_damaged"]}
-    wrong = [it["replica_id"] for it in scrubbed if it["scrubbed"]["digest"] in damaged]
-    if 0 < len(wrong) < len(scrubbed):
+    damaged = {scrubbed.digest for scrubbed in results if scrubbed.is_damaged}
+    wrong = [replica_id for replica_id, scrubbed in digests.items() if scrubbed.digest in damaged]
+    if 0 < len(wrong) < len(results):
         return [min(wrong)]
-    ((winner, count),) = Counter(report["scrubbed"]["digest"] for report in scrubbed).most_common(1)
-    if 2 * count <= len(scrubbed):
+    ((winner, count),) = Counter(scrubbed.digest for scrubbed in results).most_common(1)
+    if 2 * count <= len(results):
         return ()
-    return [report["replica_id"] for report in scrubbed if report["scrubbed"]["digest"] != winner]
+    return [replica_id for replica_id, scrubbed in digests.items() if scrubbed.digest != winner]

@@ -1,6 +1,6 @@
 """Reports a pod's replicas, as deltas since the version that the caller knows.
 
-`cluster_client/view.py` reads them. A pod may have thousands of replicas. One whose *description*
+`ReportedReplica` has their types. A pod may have thousands of replicas. One whose *description*
 (leader, range, members, table) has changed is news, and goes to every caller at once. *Figures*
 (log indexes, cursors, sizes, rates) go only to callers that ask for them (`report_deltas.py`).
 Replicas take turns at renewing them, so that reports cost the same however many are busy. A caller
@@ -25,7 +25,6 @@ from stator_core.json_types import Members
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, VersionedMembers
-from stator_node.engine.cluster_client.reports import KEEPS_UP
 from stator_node.engine.cluster_client.view import (
     EXCLUDED,
     LOG_ROUND,
@@ -55,6 +54,7 @@ UNUSED_ROUNDS: Final = 12  # A replica that `_is_unused` takes its turn once in 
 # A replica is reported at once after this many entries, because the planner judges copies by them.
 ENTRIES_UNREPORTED_MAX: Final = 250
 UNASKED_SECONDS: Final = 2.0  # between two looks at the figures, while no caller wants them
+KEEPS_UP: Final = "keeps_up"
 # Gateways act on these members at once.
 POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED, LOG_ROUND
 

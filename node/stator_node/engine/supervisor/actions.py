@@ -33,7 +33,7 @@ from stator_core.engine.placement.types import (
 from stator_core.model.evidence.replicas import DeletionRecorded, ReplicaEmpty
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
 
 ACTION_SECONDS_MAX = 3.0
@@ -60,7 +60,7 @@ class ClusterActions:
         first = partition_changes.begun(PartitionState(action.descriptor, table), 0)
         for each in self._view.replicas_of(action.table_identifier):
             if each.descriptor.partition_id == action.partition_id:
-                if each.said["description_epoch"] != first.description_epoch:
+                if each.description_epoch != first.description_epoch:
                     return True
                 first = partition_changes.begun(PartitionState(action.descriptor, each.table), 0)
         body = partition_state.to_json(first)
@@ -81,7 +81,7 @@ class ClusterActions:
         with_empty = [
             node.node_id
             for node in self._view.fresh()
-            if any(it["partition_id"] == action.partition_id for it in node.report.get("empty", ()))
+            if any(it.partition_id == action.partition_id for it in node.report.empty)
         ]
         taken = await asyncio.gather(
             *(
@@ -143,7 +143,7 @@ class ClusterActions:
         if not reports:
             return []
         newest = max(reports.values(), key=lambda each: each.descriptor.members_epoch)
-        rebuilding = {node_id for node_id, each in reports.items() if each.said.get("rebuilding")}
+        rebuilding = {node_id for node_id, each in reports.items() if each.rebuilding}
         members, is_up = newest.descriptor.node_ids, self._view.links.is_up
         return sorted(each for each in members if each in rebuilding or not is_up(each))
 
@@ -177,7 +177,7 @@ class ClusterActions:
         for node in self._view.fresh():
             if node.node_id not in members:
                 continue
-            is_behind = node.report[SUPERVISORS]["epoch"] < epoch
+            is_behind = node.report.supervisors.epoch < epoch
             joined = self._joined.setdefault(node.node_id, (node.process, node.members))
             wanted = node.process, members
             if is_behind or joined != wanted:

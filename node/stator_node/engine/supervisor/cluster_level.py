@@ -18,7 +18,7 @@ from typing import Final
 from stator_core import format_level
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import NodeView
-from stator_node.engine.cluster_client.view import OLDER, STORED_LEVEL, SUPPORTED_LEVEL, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import SUSPECT_SECONDS
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.transport.frame_format import Status
@@ -71,7 +71,7 @@ class ClusterLevel:
     def due(self) -> list[str]:
         """Return the nodes that are behind the level, and have not been notified of it lately."""
         now, level = self._view.links.clock.monotonic(), self.number
-        behind = (it for it in self._view.fresh() if it.report[STORED_LEVEL] < level)
+        behind = (it for it in self._view.fresh() if it.report.stored_format_level < level)
         self._retry_at = {it.node_id: self._retry_at.get(it.node_id, now) for it in behind}
         due = [node_id for node_id, retry_at in self._retry_at.items() if retry_at <= now]
         self._retry_at |= dict.fromkeys(due, now + RETRY_SECONDS)
@@ -91,9 +91,9 @@ class ClusterLevel:
 
 def _supported(nodes: list[NodeView]) -> dict[str, int]:
     """Return by name the newest level of these nodes, and of the older processes that they see."""
-    found = {_name(node): node.report[SUPPORTED_LEVEL] for node in nodes}
+    found = {_name(node): node.report.format_level for node in nodes}
     for node in nodes:
-        found |= node.report[OLDER]
+        found |= node.report.older_processes
     return found
 
 

@@ -20,7 +20,7 @@ from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED, DELETED_MARK, without_index
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
-from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions.deleted_tables import WAITS_FOR_NODES
 
@@ -154,7 +154,7 @@ def _has_majorities(view: ClusterView, identifier: int) -> bool:
     whole = {
         each.descriptor.partition_id
         for each in view.replicas_of(identifier)
-        if each.node_id in answering and not each.said.get("rebuilding")
+        if each.node_id in answering and not each.rebuilding
     }
     known = view.map_of(identifier)
     return not known.gaps() and all(
@@ -200,7 +200,7 @@ def stalled_deletions(
             yield Reason(f"table {table.name}", NO_REPLICA)
         elif not (table.is_kept or table.identifier in leaving or is_led(view, table.identifier)):
             yield Reason(f"table {table.name}", WAITS_FOR_NODES)
-    missed = {it for each in fresh.values() for it in each.get(TRANSACTIONS, {}).get("missed", ())}
+    missed = {it for each in fresh.values() for it in each.transactions.missed}
     for table in catalog.kept():
         if _is_undeleted(table, view):
             yield Reason(f"table {table.name}{DELETED_MARK}", UNDELETED)

@@ -11,16 +11,12 @@ from __future__ import annotations
 import logging
 from collections import defaultdict
 from collections.abc import Callable, Container
-from typing import Any
 
 from stator_core.engine.partitions import state as partition_state
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster_client.reports import (
-    ReportedReplica,
-    holds_everywhere,
-    identifiers_of,
-)
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
@@ -106,11 +102,11 @@ class Descriptions:
         """Return whether every partition has sent its existing items to a new index."""
         name = partition_state.index_consumer(index.identifier)
 
-        def is_filled(replica: dict[str, Any]) -> bool:
+        def is_filled(replica: ReportedReplica) -> bool:
             # A split may mark a half as filled while its changes still wait for a round of files.
-            lag = replica.get("index_lags", {}).get(index.name)
-            return (lag is None or lag["seconds"] <= LAG_SECONDS_MAX) and any(
-                each["name"] == name and each["filled"] is None for each in replica["followers"]
+            lag = replica.index_lags.get(index.name)
+            return (lag is None or lag.seconds <= LAG_SECONDS_MAX) and any(
+                each.name == name and each.filled is None for each in replica.followers
             )
 
         return self._every_partition(table.identifier, is_filled)
@@ -119,10 +115,10 @@ class Descriptions:
         """Return whether the indexes of a table that takes no writes have all of its items."""
         names = [each.name for each in table.global_indexes if each.status != "DELETING"]
 
-        def is_indexed(replica: dict[str, Any]) -> bool:
-            lags = replica.get("index_lags", {})
-            is_level = all(name in lags and not lags[name]["records"] for name in names)
-            return is_level and all(each["filled"] is None for each in replica["followers"])
+        def is_indexed(replica: ReportedReplica) -> bool:
+            lags = replica.index_lags
+            is_level = all(name in lags and not lags[name].records for name in names)
+            return is_level and all(each.filled is None for each in replica.followers)
 
         return self._every_partition(table.identifier, is_indexed)
 
@@ -158,7 +154,7 @@ class Descriptions:
         try:
             for replica in replicas:
                 if self._sending.get(key) is table:
-                    epoch = replica.said["description_epoch"]
+                    epoch = replica.description_epoch
                     await self._actions.describe(replica.descriptor, table, epoch)
         except Exception:
             logger.exception("table %s could not be described to node %s", table.name, node_id)
@@ -176,7 +172,7 @@ class Descriptions:
         return [table.identifier, *(each for each in active if each in kept)]
 
     def _every_partition(
-        self, identifier: int, holds: Callable[[dict[str, Any]], bool] = lambda _: True
+        self, identifier: int, holds: Callable[[ReportedReplica], bool] = lambda _: True
     ) -> bool:
         """Return whether leaders report the whole table or index, and `holds` is true of each."""
         return holds_everywhere(self._view.leaders_of(identifier), holds)

@@ -30,9 +30,9 @@ class EmptyReplicas:
         """Destroy those that were removed, or whose partition was merged away or deleted."""
         nodes = self._view.fresh()
         empty = [
-            (node.node_id, each["partition_id"], each["replica_id"])
+            (node.node_id, each.partition_id, each.replica_id)
             for node in nodes
-            for each in node.report.get("empty", ())
+            for each in node.report.empty
         ]
         self._seen_at = {number: self._seen_at.get(number, now) for _, number, _ in empty}
         if not empty:
@@ -42,7 +42,7 @@ class EmptyReplicas:
         by_table = [self._view.leaders_of(each) for each in identifiers]
         leaders = [replica for each in by_table for replica in each]
         led = {each.descriptor.partition_id: each.descriptor for each in leaders}
-        gone = {partition_id for each in leaders for partition_id in each.said["absorbed"]}
+        gone = {partition_id for each in leaders for partition_id in each.absorbed}
         unknown = {
             partition_id
             for partition_id, since in self._seen_at.items()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 import math
-from typing import Any
 
 import orjson
 
@@ -16,6 +15,7 @@ from stator_core.engine.partitions import merge_steps
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_node import maintenance
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.replicas.scrub_comparison import (
     WHOLE,
@@ -52,26 +52,27 @@ class Scrubs:
 
     async def round(self) -> None:
         """Start the scrubs that are due, and rebuild replicas that differ from their majority."""
-        by_partition: dict[int, list[tuple[str, dict[str, Any]]]] = {}
+        by_partition: dict[int, list[ReportedReplica]] = {}
         for node in self._view.fresh():
             for partition_id, each in node.replicas.items():
-                by_partition.setdefault(partition_id, []).append((node.node_id, each.said))
+                by_partition.setdefault(partition_id, []).append(each)
         now = maintenance.now(self._clock)
         for partition_id, replicas in by_partition.items():
-            different = set(outvoted(reports := [replica for _, replica in replicas]))
-            self._log_undecided(partition_id, undecided_at(reports))
-            for node_id, replica in replicas:
-                if replica["replica_id"] in different:
-                    await self._rebuild(node_id, partition_id, replica, now)
+            digests = {it.replica_id: it.scrubbed for it in replicas if it.scrubbed is not None}
+            different = set(outvoted(digests))
+            self._log_undecided(partition_id, undecided_at(digests))
+            for replica in replicas:
+                if replica.replica_id in different:
+                    await self._rebuild(replica, digests[replica.replica_id].index, now)
             # Spread the first scrubs out, or the pool would read all its data at once.
             first = now + SCRUB_SECONDS * (0.5 + partition_id * GOLDEN_RATIO % 1)
             if now >= (due := self._scrub_at.setdefault(partition_id, first)):
-                is_rebuilding = any(replica.get("rebuilding") for _, replica in replicas)
+                is_rebuilding = any(replica.rebuilding for replica in replicas)
                 if is_rebuilding and now < due + SCRUB_SECONDS:
                     continue  # That replica would take no digest.
                 # Counting from when it was due keeps the scrubs spread out.
                 self._scrub_at[partition_id] = now + SCRUB_SECONDS - (now - due) % SCRUB_SECONDS
-                leaders = [node_id for node_id, replica in replicas if replica["leads"]]
+                leaders = [replica.node_id for replica in replicas if replica.leads]
                 for node_id in leaders:
                     await self._scrub(node_id, partition_id, now)
         self._forget_before(now - 2 * SCRUB_SECONDS)
@@ -102,11 +103,10 @@ class Scrubs:
             self._scrub_at = {each: at for each, at in self._scrub_at.items() if each not in gone}
             self._rebuilt = {key: it for key, it in self._rebuilt.items() if key[0] not in gone}
 
-    async def _rebuild(
-        self, node_id: str, partition_id: int, replica: dict[str, Any], now: float
-    ) -> None:
+    async def _rebuild(self, replica: ReportedReplica, index: int, now: float) -> None:
         """Order one rebuild for a digest, however long the reports go on showing that digest."""
-        key, index = (partition_id, replica["replica_id"]), replica["scrubbed"]["index"]
+        node_id, partition_id = replica.node_id, replica.descriptor.partition_id
+        key = partition_id, replica.replica_id
         last_index, last_at = self._rebuilt.get(key, (0, now - 2 * SCRUB_SECONDS))
         if index == last_index:
             return

@@ -94,8 +94,8 @@ class Membership:
             # A node that is seen for the first time counts as settled.
             since = now if before is not None else now - settled_seconds
             before = self._node_since[node.node_id] = state, since
-        used = sum(each.said["size_bytes"] for each in node.replicas.values())
-        free = node.report.get("free_bytes", 0)
+        used = sum(each.size_bytes for each in node.replicas.values())
+        free = node.report.free_bytes
         replaced = node.node_id in self.replaced
         causes = {each.cause for each in node.problems}
         is_full = problems.Cause.DISK_FULL in causes
@@ -127,7 +127,7 @@ class Membership:
         silent -= self._view.links.grace_seconds
         if silent > DEAD_SECONDS:
             return NodeState.DEAD
-        if silent > SUSPECT_SECONDS or node.report.get("ending"):
+        if silent > SUSPECT_SECONDS or node.report.ending:
             return NodeState.SUSPECT  # A node that is shutting down must be given nothing.
         return NodeState.DRAINING if node.node_id in self.draining else NodeState.ALIVE
 

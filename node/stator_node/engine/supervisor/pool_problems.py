@@ -10,16 +10,16 @@ from collections.abc import Collection
 
 from stator_core.exposition import Family
 from stator_core.problems import PartProblem, family_of
-from stator_node.engine.cluster_client.problem_notes import NOTES, of_process
+from stator_node.engine.cluster_client.problem_notes import of_process
 from stator_node.engine.cluster_client.view import ClusterView
 
 
 def pool_problems(view: ClusterView, given_up: Collection[str] = ()) -> list[PartProblem]:
     """Return all problems, those of storage nodes first. Each part has each cause at most once."""
     reported = [
-        PartProblem("storage", node.pod, node.zone, node.node_id, each["cause"], each["detail"])
+        PartProblem("storage", node.pod, node.zone, node.node_id, each.cause, each.detail)
         for node in view.fresh()
-        for each in node.report.get("problems", ())
+        for each in node.report.problems
     ]
     own = of_process(view.links.hello.sender_id, view.links.hello.zone, view.problems)
     found = {
@@ -39,7 +39,7 @@ def of_ended_nodes(view: ClusterView, given_up: Collection[str]) -> list[Family]
 def _noted(view: ClusterView, given_up: Collection[str]) -> list[PartProblem]:
     fresh, by_process = view.fresh(), view.notes.report()
     for node in fresh:
-        by_process |= node.report.get(NOTES, {})
+        by_process |= node.report.notes
     by_process.pop(view.links.hello.sender_id, None)
     missed = view.nodes.keys() - {node.node_id for node in fresh} - set(given_up)
     noted = (PartProblem.from_json(each) for told in by_process.values() for each in told)

@@ -53,8 +53,9 @@ from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster_client.reports import ReportedReplica, identifiers_of
-from stator_node.engine.cluster_client.view import EXCLUDED, ClusterView
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.quorum_recovery.coordinator import stored_recoveries
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.record import SupervisorRecord
@@ -150,7 +151,10 @@ async def finished(view: ClusterView, epoch: int) -> list[Recovery]:
         return []
     recoveries, answered = await stored_recoveries(view)
     for leader in view.leaders_of(SYSTEM_IDENTIFIER):
-        if EXCLUDED in view.nodes[leader.node_id].report and leader.node_id not in answered:
+        if (
+            view.nodes[leader.node_id].report.excluded is not None
+            and leader.node_id not in answered
+        ):
             raise NotYet(f"node {leader.node_id} has not said whether a recovery is under way")
     if any(each.epoch >= epoch and each.includes_system for each in recoveries):
         raise NotYet(UNFINISHED)
@@ -291,7 +295,7 @@ def _corrected(
         is_of_table = partition.table_identifier == replica.table.identifier
         return is_of_table and view.leads(replica) and not is_recovered
 
-    replicas = sorted(_replicas(view), key=lambda each: -each.said["description_epoch"])
+    replicas = sorted(_replicas(view), key=lambda each: -each.description_epoch)
     described = {
         (id(it.table), confirms(it)): Description(it.table, confirms(it)) for it in replicas
     }
@@ -404,7 +408,7 @@ def _held_ranges(view: ClusterView) -> dict[int, list[HashRange]]:
     """Return the ranges of the whole replicas, by the identifier of their table or index."""
     ranges = defaultdict(list)
     for each in _replicas(view):
-        if not each.said.get("rebuilding"):
+        if not each.rebuilding:
             ranges[each.descriptor.table_identifier].append(each.descriptor.range)
     return ranges
 

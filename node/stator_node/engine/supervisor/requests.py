@@ -30,10 +30,11 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
-from stator_core.model.keys.bounds import Bound, bound_from_text
+from stator_core.model.keys.bounds import Bound
 from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.reports import NodeView, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import recoveries
@@ -347,7 +348,7 @@ class SupervisorRequests:
     async def _merge(self, members: Members) -> Members:
         left = self._partition(members["subject"])
         right = self._right_of(left)
-        if any(report["shards"] for report in self._reports(right)):
+        if any(report.shards for report in self._reports(right)):
             raise NotPossible("its table has a stream, whose shards do not merge")
         try:
             whole = partition_descriptor.merge(left, right)
@@ -464,7 +465,7 @@ class SupervisorRequests:
 
     def _is_absorbed(self, partition_id: int) -> bool:
         return any(
-            partition_id in replica.said["absorbed"]
+            partition_id in replica.absorbed
             for node in self._view.fresh()
             for replica in node.replicas.values()
         )
@@ -478,20 +479,21 @@ class SupervisorRequests:
         raise NotPossible(f"partition {left.partition_id} has no right neighbour")
 
     def _size(self, partition: PartitionDescriptor) -> int:
-        return max((each["size_bytes"] for each in self._reports(partition)), default=0)
+        return max((each.size_bytes for each in self._reports(partition)), default=0)
 
     def _middle(self, partition: PartitionDescriptor) -> Bound:
         """Return the cut that halves the bytes or, if none is reported, the range's middle."""
         held, reports = partition.range, self._reports(partition)
-        for name in ("byte_cut", "byte_median"):
-            for cut in (bound_from_text(each[name]) for each in reports if each.get(name)):
-                if held.is_cut_by(cut):
-                    return cut
+        cuts = [report.byte_cut for report in reports if report.byte_cut is not None]
+        cuts += [(report.byte_median, b"") for report in reports if report.byte_median is not None]
+        for cut in cuts:
+            if held.is_cut_by(cut):
+                return cut
         return (held.start + held.end) // 2, b""
 
-    def _reports(self, partition: PartitionDescriptor) -> list[Members]:
+    def _reports(self, partition: PartitionDescriptor) -> list[ReportedReplica]:
         return [
-            replica.said
+            replica
             for replica in self._view.replicas_of(partition.table_identifier)
             if replica.descriptor.partition_id == partition.partition_id
         ]

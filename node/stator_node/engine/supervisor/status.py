@@ -19,8 +19,8 @@ from stator_core.model.keys import key_format
 from stator_core.model.keys.bounds import Bound
 from stator_core.model.tables.deletion_order import deletion_order
 from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
-from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
-from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.printing import host_and_port
 
 Report = dict[str, Any]
@@ -31,9 +31,9 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
     fresh = {node.node_id for node in view.fresh()}
     lines = []
     for node in sorted(view.nodes.values(), key=lambda each: (each.zone, each.node_id)):
-        replicas = [each.said for key, each in node.replicas.items() if key != SYSTEM_PARTITION]
+        replicas = [each for key, each in node.replicas.items() if key != SYSTEM_PARTITION]
         silent = None if node.heard_at is None else round(now - node.heard_at, 1)
-        leads = [each for each in replicas if each["leads"] and node.node_id in fresh]
+        leads = [each for each in replicas if each.leads and node.node_id in fresh]
         lines.append(
             {
                 "node_id": node.node_id,
@@ -45,13 +45,13 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
                 "leads": len(leads),
                 "replicas": len(replicas),
                 "holds_control_store": SYSTEM_PARTITION in node.replicas,
-                "rebuilding": len(node.report.get("rebuilding", ())),
-                "size_bytes": sum(each["size_bytes"] for each in replicas),
-                "free_bytes": node.report.get("free_bytes", 0),
+                "rebuilding": len(node.report.rebuilding),
+                "size_bytes": sum(each.size_bytes for each in replicas),
+                "free_bytes": node.report.free_bytes,
                 "operations_per_second": round(
-                    sum(e["operations_per_second"] for e in replicas), 1
+                    sum(each.operations_per_second for each in replicas), 1
                 ),
-                **node.report.get(RESOURCES, {}),
+                **node.report.resources,
             }
         )
     return lines
@@ -97,7 +97,7 @@ def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -
     cuts = _numbered_cuts(it.descriptor for each in reports.values() for it in each)
     return [
         _partition(
-            some, _name(named_by[some[0].descriptor.table_identifier].said), view, fresh, now, cuts
+            some, _name(named_by[some[0].descriptor.table_identifier]), view, fresh, now, cuts
         )
         for some in reports.values()
     ]
@@ -129,20 +129,19 @@ def moves_of(view: ClusterView) -> list[Report]:
     """
     lines = []
     for node in view.fresh():
-        for partition_id in node.report.get("rebuilding", ()):
+        for partition_id in node.report.rebuilding:
             own = node.replicas.get(partition_id)
             hint = view.hints.leader_of(partition_id)
             leader = None if hint is None else view.nodes.get(hint.node_id)
             known = own or (None if leader is None else leader.replicas.get(partition_id))
             if known is None:
                 continue  # It never had a state, and its partition is gone or has no leader.
-            said = None if own is None else own.said.get("receiving")
-            receiving = None if said is None else Receiving(**said)
+            receiving = None if own is None else own.receiving
             sender = "" if receiving is None else receiving.sender
             lines.append(
                 {
                     "partition_id": partition_id,
-                    "table": "" if partition_id == SYSTEM_PARTITION else _name(known.said),
+                    "table": "" if partition_id == SYSTEM_PARTITION else _name(known),
                     "from_node_id": sender or (None if leader is None else leader.node_id),
                     "to_node_id": node.node_id,
                     **_progress(receiving),
@@ -164,10 +163,10 @@ def _progress(receiving: Receiving | None) -> Report:
     }
 
 
-def _name(replica: Report) -> str:
+def _name(replica: ReportedReplica) -> str:
     """Return the table's or global index's name, marked if the table is deleted."""
-    name: str = replica["descriptor"]["table_name"]
-    return name + DELETED_MARK if replica["table"]["status"] == DELETED else name
+    name = replica.descriptor.table_name
+    return name + DELETED_MARK if replica.table.status == DELETED else name
 
 
 def _partition(
@@ -181,12 +180,11 @@ def _partition(
     """`range` has the hashes of which it holds any key. Where it begins or ends among the keys of
     one hash, `cuts` has that cut's number, and else 0.
     """
-    leading = (each for each in reports if each.said["leads"] and each.node_id in fresh)
-    leader = max(leading, key=lambda each: each.said["term"], default=None)
-    led = None if leader is None else leader.said
+    leading = (each for each in reports if each.leads and each.node_id in fresh)
+    leader = max(leading, key=lambda each: each.term, default=None)
     descriptor = (leader or max(reports, key=lambda each: each.descriptor.seniority)).descriptor
-    newest = (leader or max(reports, key=lambda each: each.said["applied"])).said
-    by_node = {each.node_id: each.said for each in reports if each.node_id in fresh}
+    newest = leader or max(reports, key=lambda each: each.applied)
+    by_node = {each.node_id: each for each in reports if each.node_id in fresh}
     held = descriptor.range
     numbers = [cuts.get((descriptor.table_identifier, it), 0) for it in (held.low, held.high)]
     return {
@@ -197,41 +195,46 @@ def _partition(
         "range_epoch": descriptor.range_epoch,
         "members_epoch": descriptor.members_epoch,
         "leader": None if leader is None else leader.node_id,
-        "term": newest["term"],
-        "items": newest["item_count"],
-        "size_bytes": newest["size_bytes"],
-        "operations_per_second": round(newest["operations_per_second"], 1),
-        "indexes": {} if led is None else _indexes(led, descriptor.range),
-        "stream": _stream(newest, led, by_node.values(), now),
-        "time_to_live": None if led is None else led.get("time_to_live"),
-        "replicas": _members(descriptor, led, by_node, view),
+        "term": newest.term,
+        "items": newest.item_count,
+        "size_bytes": newest.size_bytes,
+        "operations_per_second": round(newest.operations_per_second, 1),
+        "indexes": {} if leader is None else _indexes(leader),
+        "stream": _stream(newest, leader, by_node.values(), now),
+        "time_to_live": None if leader is None else leader.time_to_live,
+        "replicas": _members(descriptor, leader, by_node, view),
     }
 
 
-def _stream(newest: Report, led: Report | None, heard: Iterable[Report], now: float) -> Report:
+def _stream(
+    newest: ReportedReplica,
+    led: ReportedReplica | None,
+    heard: Iterable[ReportedReplica],
+    now: float,
+) -> Report:
     """Return a partition's shard counts, the age of its oldest record, and its iterator age.
 
     The first age is None if there is no record, the second if nobody has read any.
     """
-    oldest = None if led is None else led["oldest_change"]
+    oldest = None if led is None else led.oldest_change
     return {
-        "shards": len(newest["shards"]),
-        "open_shards": sum(shard["end"] is None for shard in newest["shards"]),
+        "shards": len(newest.shards),
+        "open_shards": sum(shard.end is None for shard in newest.shards),
         "oldest_record_seconds": None if oldest is None else round(_age(oldest, now) / 1000, 1),
-        "iterator_age_milliseconds": _iterator_age(heard, now) if newest["shards"] else None,
+        "iterator_age_milliseconds": _iterator_age(heard, now) if newest.shards else None,
     }
 
 
-def _iterator_age(heard: Iterable[Report], now: float) -> int | None:
+def _iterator_age(heard: Iterable[ReportedReplica], now: float) -> int | None:
     """Return the age of the oldest record after the furthest reader (IteratorAgeMilliseconds).
 
     0: all is read. None: nobody has read the partition's stream.
     """
-    read = [each for replica in heard if (each := replica.get("read")) is not None]
+    read = [replica.read for replica in heard if replica.read is not None]
     if not read:
         return None
-    furthest = max(read, key=lambda each: (each["label"], each["until"]))
-    return 0 if furthest["oldest_unread"] is None else _age(furthest["oldest_unread"], now)
+    furthest = max(read, key=lambda each: (each.label, each.until))
+    return 0 if furthest.oldest_unread is None else _age(furthest.oldest_unread, now)
 
 
 def _age(stamp: int, now: float) -> int:
@@ -239,17 +242,17 @@ def _age(stamp: int, now: float) -> int:
     return max(0, int(now * 1000) - milliseconds_of(stamp))
 
 
-def _indexes(led: Report, range_: HashRange) -> dict[str, Report]:
+def _indexes(led: ReportedReplica) -> dict[str, Report]:
     """Return how far each global index lags behind a partition, and how far it is filled."""
-    cursors = {each["name"]: each["filled"] for each in led["followers"]}
+    cursors = {each.name: each.filled for each in led.followers}
     return {
-        index["name"]: {
-            "lag_seconds": round(lag["seconds"], 3),
-            "lag_records": lag["records"],
-            "filled": _filled(cursors.get(index_consumer(index["identifier"])), range_),
+        index.name: {
+            "lag_seconds": round(lag.seconds, 3),
+            "lag_records": lag.records,
+            "filled": _filled(cursors.get(index_consumer(index.identifier)), led.descriptor.range),
         }
-        for index in led["table"]["global_indexes"]
-        if (lag := led["index_lags"].get(index["name"])) is not None
+        for index in led.table.global_indexes
+        if (lag := led.index_lags.get(index.name)) is not None
     }
 
 
@@ -263,20 +266,20 @@ def _filled(position: str | None, range_: HashRange) -> float:
 
 def _members(
     descriptor: PartitionDescriptor,
-    led: Report | None,
-    by_node: dict[str, Report],
+    led: ReportedReplica | None,
+    by_node: dict[str, ReportedReplica],
     view: ClusterView,
 ) -> list[Report]:
     members = []
     for member in descriptor.replicas:
         node = view.nodes.get(member.node_id)
         replica = by_node.get(member.node_id)
-        if replica is not None and replica["replica_id"] != member.replica_id:
+        if replica is not None and replica.replica_id != member.replica_id:
             replica = None  # It was removed, and the node's new replica has not reported yet.
         lag = None
         # A replica that waits for a snapshot is no copy, however many entries it had applied.
-        if led is not None and replica is not None and not replica.get("rebuilding"):
-            lag = entries_behind(led, replica)
+        if led is not None and replica is not None and not replica.rebuilding:
+            lag = replica.entries_behind(led)
         members.append(
             {
                 "replica_id": member.replica_id,

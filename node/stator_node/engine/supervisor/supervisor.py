@@ -261,8 +261,8 @@ class Supervisor:
         size = NEAR_SPLIT_PART * min(limits.split_bytes, limits.split_bytes_in_memory)
         rate = NEAR_SPLIT_PART * min(limits.split_read_units, limits.split_write_units)
         return any(
-            (said := each.said)["size_bytes"] > size
-            or sum(said.get("extra_units_per_second", ()), said["operations_per_second"]) > rate
+            each.size_bytes > size
+            or each.operations_per_second + sum(each.extra_units_per_second) > rate
             for node in self._view.nodes.values()
             for each in node.replicas.values()
         )
@@ -274,8 +274,8 @@ class Supervisor:
         wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
         # A snapshot that has arrived makes room for the next move.
         reports = [node.report for node in self._view.nodes.values()]
-        copied = [each.get("rebuilding") for each in reports]
-        causes = [[it["cause"] for it in each.get("problems", ())] for each in reports]
+        copied = [each.rebuilding for each in reports]
+        causes = [[it.cause for it in each.problems] for each in reports]
         nodes = self.membership.states(), self.membership.peers_with_store
         return self._view.changes, nodes, tables, wishes, copied, causes
 

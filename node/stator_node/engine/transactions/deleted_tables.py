@@ -23,8 +23,9 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster_client.reports import ReportedReplica, cover_all_hashes
-from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
+from stator_node.engine.cluster_client.reports import cover_all_hashes
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
 
@@ -74,7 +75,7 @@ class Copies:
             return partitions
         if self.catalog.missing_keys.is_locked(self.table):
             return ()
-        whole = [each for each in self._replicas() if not each.said.get("rebuilding")]
+        whole = [each for each in self._replicas() if not each.rebuilding]
         held = self._with_majority(partitions, whole)
         surviving = {each.descriptor.partition_id for each in whole}
         return [
@@ -190,7 +191,7 @@ def _may_be_awaited(view: ClusterView, catalog: Catalog, table: Table) -> bool:
 
 
 def _is_missed(view: ClusterView, table: Table) -> bool:
-    missed = (node.report.get(TRANSACTIONS, {}).get("missed", ()) for node in view.fresh())
+    missed = (node.report.transactions.missed for node in view.fresh())
     return any(table.identifier in each for each in missed)
 
 
@@ -207,7 +208,7 @@ def announce_gone(
     A partition that returns without having heard of the deletion could still commit a transaction.
     """
     for node in view.fresh():
-        if missed := node.report.get(TRANSACTIONS, {}).get("missed"):
+        if missed := node.report.transactions.missed:
             living = {table.identifier for table in (*catalog.tables.values(), *catalog.kept())}
             # This supervisor may have been replaced, unknown to it and to the node. An identifier
             # that it never stored is then that of a living table, which its successor has created.

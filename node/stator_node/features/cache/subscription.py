@@ -148,7 +148,7 @@ class Subscription:
     def _source(self, node_id: str) -> Source | None:
         """Return a storage node's state, or None if it has not reported, or we have left."""
         node = self._view.nodes.get(node_id)
-        if self._has_left or node is None or not node.report:
+        if self._has_left or node is None or not node.has_reported:
             return None
         return self._sources.setdefault(node_id, Source())
 

@@ -67,15 +67,15 @@ class ClusterSpace:
         sizes, by_node = Counter[int](), Counter[str]()
         for each in replicas:
             key = each.descriptor.partition_id
-            sizes[key] = max(sizes[key], each.said["size_bytes"])
+            sizes[key] = max(sizes[key], each.size_bytes)
         for each in replicas:
-            is_partial = each.said.get("rebuilding")
+            is_partial = each.rebuilding
             whole = sizes[each.descriptor.partition_id]
-            by_node[each.node_id] += each.said["size_bytes"] if is_partial else whole
+            by_node[each.node_id] += each.size_bytes if is_partial else whole
         counted = sorted(
             each.descriptor.range
             for each in self._view.replicas_of(table.identifier)
-            if each.has_counted and not each.said.get("rebuilding")
+            if each.has_counted and not each.rebuilding
         )
         return Kept(table, None if any(gaps_between(counted)) else sizes.total(), by_node)
 
@@ -92,9 +92,9 @@ class ClusterSpace:
         return [
             Disk(
                 node.node_id,
-                node.report["free_bytes"],
-                node.report.get("reserve_bytes", 0),
-                sum(each.said["size_bytes"] for each in node.replicas.values()),
+                node.report.free_bytes,
+                node.report.reserve_bytes,
+                sum(each.size_bytes for each in node.replicas.values()),
                 node.node_id in membership.draining,
             )
             for node in self._view.fresh()

@@ -84,7 +84,7 @@ class EncryptionAtRest(Feature):
 
         def nodes() -> dict[str, status.EncryptionStatus | None]:
             fresh = role.view.fresh()
-            return {f"{it.pod} ({it.node_id[:8]})": it.report.get(status.REPORTED) for it in fresh}
+            return {f"{it.pod} ({it.node_id[:8]})": status.of_node(it) for it in fresh}
 
         def is_whole() -> bool:
             return keys.is_whole and status.of_nodes(role.view.nodes.values()) == "ENABLED"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Final, TypedDict
+from typing import TYPE_CHECKING, Final, TypedDict, cast
 
 from stator_core.exposition import Family, by, one
 from stator_core.model.tables.encryption import Encrypted
@@ -28,9 +28,15 @@ class EncryptionStatus(TypedDict):
     locked: list[int]  # the tables whose keys have been unavailable since the start
 
 
+def of_node(node: NodeView) -> EncryptionStatus | None:
+    """Return the status that a node has reported, if it has a key."""
+    return cast("EncryptionStatus | None", node.report.encryption)
+
+
 def of_nodes(nodes: Iterable[NodeView]) -> Encrypted:
     """Return how far the nodes' directories are encrypted. A silent one is as it last reported."""
-    stages = {each.report.get(REPORTED, {}).get("stage") for each in nodes if each.report}
+    statuses = [of_node(node) for node in nodes if node.has_reported]
+    stages = {None if status is None else status["stage"] for status in statuses}
     return "ENABLED" if stages <= {"done"} else "DISABLED" if stages == {None} else "UPDATING"
 
 

@@ -32,7 +32,7 @@ from stator_node.features.encryption.key_sources.key_source import (
     KeyUnknown,
 )
 from stator_node.features.encryption.key_sources.made_keys import MadeKeys
-from stator_node.features.encryption.status import REPORTED, EncryptionStatus
+from stator_node.features.encryption.status import EncryptionStatus, of_node
 from stator_node.interfaces import Clock, StorageFailed
 
 if TYPE_CHECKING:
@@ -176,7 +176,7 @@ class ReportedMissingKeys(MissingKeys):
 
     def _statuses(self) -> dict[str, EncryptionStatus]:
         nodes = self._view.fresh()
-        return {it.node_id: it.report[REPORTED] for it in nodes if it.report.get(REPORTED)}
+        return {node.node_id: found for node in nodes if (found := of_node(node))}
 
 
 def _of_most(said: Iterable[Iterable[str]]) -> set[str]:

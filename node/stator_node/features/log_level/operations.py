@@ -11,7 +11,6 @@ from stator_core.json_types import Body, Members
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import LOG_ROUND
 from stator_node.features.log_level.rounds import ANSWER_SECONDS_MAX, state_of
 from stator_node.telemetry.log_level import LEVELS, LOG_LEVEL, MINUTES, MINUTES_MAX, RESET, LogLevel
 
@@ -62,7 +61,7 @@ class LogLevels:
     def _next_round(self) -> int:
         """The time orders the rounds after all nodes have restarted, and the reports otherwise."""
         nodes = () if self._view is None else self._view.nodes.values()
-        reported = [(each.report.get(LOG_ROUND) or {}).get("round", 0) for each in nodes]
+        reported = [node.report.log_round.round for node in nodes if node.report.log_round]
         self._round = max(self._round, *reported, int(self._clock.now() * 1000)) + 1
         return self._round
 
@@ -71,7 +70,7 @@ class LogLevels:
     ) -> list[Members]:
         """Add to `states` until all have answered or the time is up. Return who is missing."""
         nodes, linked = list(view.nodes.values()), set[str]()
-        heard = {each.node_id for each in nodes if each.report}
+        heard = {each.node_id for each in nodes if each.has_reported}
         until = self._clock.monotonic() + ROUND_SECONDS_MAX
 
         async def ask(node_id: str) -> None:

@@ -19,7 +19,6 @@ import orjson
 from stator_core.json_types import Members
 from stator_node import machine
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import LOG_ROUND
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.telemetry.log_level import LOG_LEVEL, LogLevel
 
@@ -94,12 +93,13 @@ def follow_rounds(view: ClusterView, level: LogLevel = LOG_LEVEL) -> None:
     """Have a gateway or supervisor obey and answer each round that a node reports."""
 
     def answer(node: NodeView) -> None:
-        reported = node.report[LOG_ROUND]
-        if (override := reported["override"]) is not None:
-            seconds = (override["ends"] - node.report["life"]) / 1000
-            level.override(override["number"], override["level"], seconds)
+        reported = node.report.log_round
+        assert reported is not None
+        if (override := reported.override) is not None:
+            seconds = (override.ends - node.report.life) / 1000
+            level.override(override.number, override.level, seconds)
         state = state_of(view.links.hello.sender_id, level)
-        body = orjson.dumps({"round": reported["round"], "state": state})
+        body = orjson.dumps({"round": reported.round, "state": state})
         view.links.request(node.node_id, 0, OperationCode.LOG_LEVEL, 0, body, ANSWER_SECONDS_MAX)
 
     view.on_log_round = answer

@@ -25,7 +25,7 @@ from stator_core.problems import PartProblem, Problem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Structure, check
 from stator_node.engine.cluster_client.problem_notes import of_process
-from stator_node.engine.cluster_client.reports import ReportedReplica, entries_behind
+from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
@@ -205,10 +205,10 @@ class PoolOverview:
 
 def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partition:
     heard = [each for each in replicas if each.node_id in answering]
-    leaders = [each for each in heard if each.said["leads"]]
-    newest = max(leaders or heard or replicas, key=lambda it: (it.said["term"], it.said["applied"]))
+    leaders = [each for each in heard if each.leads]
+    newest = max(leaders or heard or replicas, key=lambda it: (it.term, it.applied))
     descriptor = newest.descriptor
-    there = {each.said["replica_id"] for each in heard if not each.said.get("rebuilding")}
+    there = {each.replica_id for each in heard if not each.rebuilding}
     if not leaders:
         state = NO_LEADER
     elif sum(each.replica_id in there for each in descriptor.voters) < COPIES:
@@ -222,14 +222,14 @@ def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partitio
 
 def _heat(replica: ReportedReplica) -> float:
     """Return a replica's operations a second. Followers have some, for eventual reads."""
-    return float(replica.said["operations_per_second"])
+    return float(replica.operations_per_second)
 
 
 def _sums(partitions: Sequence[Partition]) -> Members:
     return {
         "PartitionCount": len(partitions),
         "TroubledCount": sum(each.state != WHOLE for each in partitions),
-        "SizeBytes": sum(each.newest.said["size_bytes"] for each in partitions),
+        "SizeBytes": sum(each.newest.size_bytes for each in partitions),
         "OperationsPerSecond": round(sum(each.heat for each in partitions), 1),
     }
 
@@ -289,10 +289,10 @@ def _lines(partitions: Sequence[Partition], zones: dict[str, str]) -> list[Membe
 
 def _line(partition: Partition, zones: dict[str, str]) -> Members:
     newest = partition.newest
-    copies = [each.said for each in partition.heard if not each.said.get("rebuilding")]
-    lags = {each["replica_id"]: entries_behind(newest.said, each) for each in copies}
-    filled = {each.said["replica_id"] for each in partition.heard} - lags.keys()
-    is_led = newest.said["leads"] and bool(partition.heard)
+    copies = [each for each in partition.heard if not each.rebuilding]
+    lags = {each.replica_id: each.entries_behind(newest) for each in copies}
+    filled = {each.replica_id for each in partition.heard} - lags.keys()
+    is_led = newest.leads and bool(partition.heard)
     replicas = [
         {
             "NodeId": member.node_id,
@@ -309,8 +309,8 @@ def _line(partition: Partition, zones: dict[str, str]) -> Members:
         "Name": partition.name,
         "State": partition.state,
         "FromHash": f"{newest.descriptor.range.start:016x}",
-        "ItemCount": newest.said["item_count"],
-        "SizeBytes": newest.said["size_bytes"],
+        "ItemCount": newest.item_count,
+        "SizeBytes": newest.size_bytes,
         "OperationsPerSecond": round(partition.heat, 1),
         "Replicas": sorted(replicas, key=lambda each: each["Zone"]),
     }

@@ -52,7 +52,9 @@ class PoolTimings:
     async def _measure(self) -> dict[str, Members]:
         links = self._view.links
         nodes = [
-            each for each in self._view.nodes.values() if each.report and links.is_up(each.node_id)
+            each
+            for each in self._view.nodes.values()
+            if each.has_reported and links.is_up(each.node_id)
         ]
         body = orjson.dumps({each.zone: each.node_id for each in nodes})
         answers = await asyncio.gather(*(_request(links, each.node_id, body) for each in nodes))

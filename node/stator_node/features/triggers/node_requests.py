@@ -80,11 +80,11 @@ class TriggerRequests:
             return STAMPS
         return max(
             (
-                int(cursor["delivered"])
+                cursor.delivered
                 for replica in self._calls.view.replicas_of(table.identifier)
                 if replica.descriptor.partition_id == partition_id
-                for cursor in replica.said["followers"]
-                if cursor["name"] == name
+                for cursor in replica.followers
+                if cursor.name == name
             ),
             default=0,
         )

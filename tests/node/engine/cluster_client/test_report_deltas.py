@@ -41,8 +41,8 @@ class Watcher:
         return passed_on
 
     def knowledge(self):
-        replicas = {key: each.said for key, each in self.node.replicas.items()}
-        return replicas, {name: self.node.report.get(name) for name in ("pod", "zone", "extra")}
+        replicas = {key: each.received for key, each in self.node.replicas.items()}
+        return replicas, {name: self.node.received.get(name) for name in ("pod", "zone", "extra")}
 
 
 @asynccontextmanager
@@ -107,7 +107,7 @@ def test_the_next_report_makes_up_for_lost_ones_and_for_figures_that_were_not_as
                 await watcher.view.poll()
                 watcher.is_losing = False
                 await watcher.view.poll_node(watcher.node, with_members=False)
-                assert watcher.node.replicas[1].said["leads"] == pod.partitions[1].raft.leads
+                assert watcher.node.replicas[1].leads == pod.partitions[1].raft.leads
 
                 newcomer = Watcher(cluster, pod)
                 await newcomer.view.poll()
@@ -149,9 +149,9 @@ def test_a_pod_describes_itself_seldom_for_gateways_but_its_mark_and_problems_ar
                 reported[MARK] = lambda mark=mark: mark
                 pod.node.host.problems.set(Cause.FILE_DAMAGED, str(mark))
                 await gateway.view.poll_node(gateway.node, with_members=False)
-                assert gateway.node.report[MARK] == mark
+                assert gateway.node.report.mark == mark
                 assert [each.detail for each in gateway.node.problems] == [str(mark)]
                 await asyncio.sleep(0.25)
-            assert gateway.node.report["descriptions"] == 1
+            assert gateway.node.received["descriptions"] == 1
 
     virtual_hosts.run(run())

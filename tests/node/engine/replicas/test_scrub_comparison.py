@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
-from stator_node.engine.replicas.scrub_comparison import outvoted
+from stator_node.engine.replicas.scrub_comparison import Scrubbed, outvoted
 
 
-def report(replica_id: int, digest: str | None, index: int = 7) -> dict[str, Any]:
-    scrubbed = None if digest is None else {"index": index, "digest": digest, "is_damaged": False}
-    return {"replica_id": replica_id, "scrubbed": scrubbed}
+def report(replica_id: int, digest: str, index: int = 7) -> tuple[int, Scrubbed]:
+    return replica_id, Scrubbed(index, digest)
 
 
 @pytest.mark.parametrize(
@@ -21,11 +18,10 @@ def report(replica_id: int, digest: str | None, index: int = 7) -> dict[str, Any
         ([report(1, "a"), report(2, "b"), report(3, "a")], [2]),
         ([report(1, "a"), report(2, "b"), report(3, "c")], []),  # Nobody can say who is right.
         ([report(1, "a"), report(2, "b")], []),
-        ([report(1, "a"), report(2, "b"), report(3, None)], []),
         ([report(1, "a"), report(2, "b", index=8), report(3, "a")], []),  # Not of one moment.
     ],
 )
 def test_only_a_majority_at_one_index_tells_who_differs(
-    reports: list[dict[str, Any]], different: list[int]
+    reports: list[tuple[int, Scrubbed]], different: list[int]
 ) -> None:
-    assert list(outvoted(reports)) == different
+    assert list(outvoted(dict(reports))) == different

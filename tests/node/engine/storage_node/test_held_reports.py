@@ -6,7 +6,6 @@ import pytest
 
 from stator_core.engine.placement.types import NodeState
 from stator_core.problems import Cause
-from stator_node.engine.cluster_client.reports import entries_behind
 from support import virtual_hosts
 from support.engine.report_reader import Reader
 from support.small_cluster import QuietCluster, SmallCluster
@@ -65,17 +64,17 @@ def test_a_calm_cluster_does_little_and_still_notices_trouble_at_once():
             await cluster.execute("PutItem", TableName="Table0", Item={"pk": {"S": "a"}})
             await asyncio.sleep(5)
             identifier = cluster.catalog.tables["Table0"].identifier
-            led = cluster.view.leaders_of(identifier)[0].said
-            copies = [each.said for each in cluster.view.replicas_of(identifier)]
-            assert sorted(led["last"] - each["applied"] for each in copies) == [0, 1, 1]
-            assert [entries_behind(led, each) for each in copies] == [0, 0, 0]
+            led = cluster.view.leaders_of(identifier)[0]
+            copies = cluster.view.replicas_of(identifier)
+            assert sorted(led.last - each.applied for each in copies) == [0, 1, 1]
+            assert [each.entries_behind(led) for each in copies] == [0, 0, 0]
 
             # Reads wake no Raft group, and are reported all the same.
             follower = next(key for key, it in pod.partitions.items() if not it.raft.leads)
             for place in range(200):
                 pod.node.requests._loads.note(follower, place)
             await asyncio.sleep(7)
-            assert cluster.view.nodes[pod.node_id].replicas[follower].said["traffic_median"]
+            assert cluster.view.nodes[pod.node_id].replicas[follower].traffic_median
 
             pod.node.host.problems.set(Cause.FILE_DAMAGED, "A file is damaged.")
             await asyncio.sleep(0.3)

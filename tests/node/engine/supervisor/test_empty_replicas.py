@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.engine.partitions.descriptor import HashRange
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster_client.node_report import EmptyReplica, NodeReport
 from stator_node.engine.supervisor.empty_replicas import UNKNOWN_SECONDS, EmptyReplicas
 from support import virtual_time
 
@@ -21,11 +22,11 @@ class Actions:
 def destroyed(partition_id, replica_id, times=(0,), led_to=HASH_SPACE):
     descriptor = SimpleNamespace(partition_id=1, replica={3: "member"}.get, next_replica_id=5)
     descriptor.range = HashRange(0, led_to)
-    leader = SimpleNamespace(descriptor=descriptor, said={"absorbed": [2]})
-    empty = {"partition_id": partition_id, "replica_id": replica_id}
+    leader = SimpleNamespace(descriptor=descriptor, absorbed={2})
+    empty = EmptyReplica(partition_id, replica_id)
     nodes = [
-        SimpleNamespace(node_id="n1", report={}, replicas={1: leader}),
-        SimpleNamespace(node_id="n4", report={"empty": [empty]}, replicas={}),
+        SimpleNamespace(node_id="n1", report=NodeReport(), replicas={1: leader}),
+        SimpleNamespace(node_id="n4", report=NodeReport(empty=(empty,)), replicas={}),
     ]
     view, actions = SimpleNamespace(fresh=lambda: nodes, leaders_of=lambda _: [leader]), Actions()
     replicas = EmptyReplicas(SimpleNamespace(tables={}, deleted={}), view, actions)

@@ -103,7 +103,9 @@ def test_one_difference_causes_one_rebuild_and_one_more_scrub(keeps_its_digest, 
 def scrubbed_for_two_days(partitions):
     """Return the scrubs, and each body that they have sent. `partitions` is asked every minute."""
     clock, sent = ManualClock(), []
-    leader = SimpleNamespace(said={"replica_id": 1, "leads": True, "scrubbed": None})
+    leader = SimpleNamespace(
+        node_id="n1", replica_id=1, leads=True, scrubbed=None, rebuilding=False
+    )
     node = SimpleNamespace(node_id="n1")
 
     async def ask(_node_id, partition_id, _code, body):

@@ -11,6 +11,7 @@ import pytest
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import ClusterView as PlannedView
 from stator_core.problems import Cause
+from stator_node.engine.cluster_client.node_report import ReportedProblem
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import DEAD_SECONDS
 from stator_node.engine.supervisor.requests import SupervisorRequests
@@ -175,8 +176,9 @@ def test_a_node_with_only_a_wrong_clock_is_the_last_choice_for_a_repair(causes, 
             states = cluster.supervisor.membership.states
             await cluster.until(lambda: [*states().values()] == [NodeState.ALIVE] * 5)
             for node_id, named in causes.items():
-                report = cluster.view.nodes[node_id].report
-                report["problems"] = [{"cause": each, "detail": ""} for each in named]
+                node = cluster.view.nodes[node_id]
+                problems = tuple(ReportedProblem(cause, "") for cause in named)
+                node.report = replace(node.report, problems=problems)
             return {each.node_id: each for each in cluster.supervisor.observation().nodes}
 
     told, seen = virtual_hosts.run(run()), world.observation()

@@ -279,7 +279,7 @@ async def test_a_replica_that_has_no_state_yet_goes_with_its_table():
         await cluster.create_table()
         spare = next(pod for pod in cluster.pods if not pod.partitions)
         spare.node.host.lifecycle.begin_empty(1, 4)
-        await cluster.until(lambda: cluster.view.nodes[spare.node_id].report["empty"])
+        await cluster.until(lambda: cluster.view.nodes[spare.node_id].report.empty)
 
         await cluster.execute("DeleteTable", TableName="Music")
         await cluster.until(lambda: not cluster.catalog.tables)
@@ -349,8 +349,8 @@ async def test_a_few_large_operations_bring_a_split_near():
         await cluster.create_table()
         assert not cluster.supervisor._is_split_near()
         extra = [0.0, CONFIGURATION.split_write_units]
-        said = cluster.view.nodes["n0"].replicas[1].said
-        said.update(operations_per_second=3.0, extra_units_per_second=extra)
+        replicas = cluster.view.nodes["n0"].replicas
+        replicas[1] = replace(replicas[1], operations_per_second=3.0, extra_units_per_second=extra)
         assert cluster.supervisor._is_split_near()
 
 

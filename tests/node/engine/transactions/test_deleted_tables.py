@@ -17,8 +17,8 @@ from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.deletion import Deletion
+from stator_node.engine.cluster_client.node_report import NodeReport, WaitingLocks
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.view import TRANSACTIONS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.missing_keys import MissingKeys
@@ -280,7 +280,7 @@ async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(clu
     next(outdated.identifiers())  # for a CreateTable that it refused, and so never stored
     # A node reports the primary's table from when it asks for an outcome until it has the answer.
     for node in cluster.view.fresh():
-        node.report[TRANSACTIONS] = {"missed": [cluster.catalog.tables[HOME].identifier]}
+        node.report = missing([cluster.catalog.tables[HOME].identifier])
 
     announce_gone(cluster.view, outdated, (), set())
 
@@ -294,17 +294,21 @@ async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(clu
 LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
 
 
-def calls_to(partitions, answer, copies=3, heard=3, **said):
+def missing(identifiers):
+    return NodeReport(transactions=WaitingLocks(tuple(identifiers)))
+
+
+def calls_to(partitions, answer, copies=3, heard=3, rebuilding=False):
     calls = ScriptedCalls(answer)
     not_frozen = SimpleNamespace(frozen_for=None)
     calls.view.partitions_of = lambda *_: partitions
     calls.view.replicas_of = lambda _: [
-        SimpleNamespace(node_id=node, descriptor=it, said=said, merged_by=not_frozen)
+        SimpleNamespace(node_id=node, descriptor=it, rebuilding=rebuilding, merged_by=not_frozen)
         for it in partitions
         for node in NODES[-copies:]
     ]
     calls.view.links = ScriptedLinks()
-    calls.view.nodes = {it: SimpleNamespace(node_id=it, report={}) for it in NODES}
+    calls.view.nodes = {it: SimpleNamespace(node_id=it, report=NodeReport()) for it in NODES}
     calls.view.fresh = lambda: list(calls.view.nodes.values())[:heard]
     return calls
 
@@ -360,7 +364,7 @@ async def test_each_partition_is_asked_for_its_whole_range():
 @in_virtual_time
 async def test_a_table_that_only_does_not_answer_is_not_called_gone(known, copies, heard, gone):
     view = calls_to(known, no_leader, copies, heard).view
-    view.nodes["n1"].report = {TRANSACTIONS: {"missed": [1, 2, 3]}}
+    view.nodes["n1"].report = missing([1, 2, 3])
     catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
     catalog.kept, catalog.missing_keys = list, MissingKeys()
 
@@ -399,7 +403,7 @@ async def test_a_decision_that_a_lock_may_need_is_given_up_only_if_its_nodes_can
 ):
     monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
     calls = calls_to([LOWER, UPPER], no_leader, rebuilding=gone == "copies")
-    calls.view.nodes["n1"].report = {TRANSACTIONS: {"missed": missed}}
+    calls.view.nodes["n1"].report = missing(missed)
     calls.view.leaders_of = lambda _: [SimpleNamespace(descriptor=each) for each in led]
     catalog = Catalog(MemoryItemStore())
     catalog.tables["other"] = music(2).changed(status="ACTIVE")

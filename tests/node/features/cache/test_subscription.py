@@ -171,8 +171,8 @@ RENEWAL = News("session", 0, b"", [GRANT], [], [])
 class ScriptedLeader:
     """A cache node's view of one storage node, whose answers the test gives."""
 
-    def __init__(self, report=("zone",)):
-        self.nodes, self.asked = {"n1": SimpleNamespace(report=report)}, []
+    def __init__(self, has_reported=True):
+        self.nodes, self.asked = {"n1": SimpleNamespace(has_reported=has_reported)}, []
         self.links = SimpleNamespace(ask=lambda *asked: self.asked.append(asked[-2:]))
         self.partitions_of, self.leader = lambda *_: [MUSIC.descriptor], lambda _: "n1"
         self.contents, member = Contents(CacheRules()), Member("shop", CacheNode(1, "z", "h", 1))
@@ -221,7 +221,7 @@ async def test_an_entry_is_served_after_a_renewal_only_if_no_change_can_have_bee
 
 @in_virtual_time
 async def test_a_lease_is_asked_for_once_with_time_for_a_quorum_and_not_of_an_unheard_node():
-    leader, unheard = ScriptedLeader(), ScriptedLeader(report=())
+    leader, unheard = ScriptedLeader(), ScriptedLeader(has_reported=False)
 
     waits = [leader.subscription.acquire(hashes_of(KEY)) for _ in range(2)]
 

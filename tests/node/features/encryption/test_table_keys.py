@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.model.tables.encryption import INACCESSIBLE
+from stator_node.engine.cluster_client.node_report import NodeReport
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
@@ -151,14 +152,16 @@ def test_a_table_that_asks_for_encryption_is_refused_where_a_process_has_no_key(
     ],
 )
 def test_tables_are_encrypted_when_every_node_that_has_reported_is(stages, said):
-    reports = [{"encryption": {"stage": it}} if it else {"zone": "a"} for it in stages]
+    reports = [NodeReport(encryption={"stage": it} if it else None) for it in stages]
+    nodes = [SimpleNamespace(report=it, has_reported=True) for it in reports]
+    unheard = SimpleNamespace(report=NodeReport(), has_reported=False)
 
-    assert status.of_nodes(SimpleNamespace(report=it) for it in [*reports, {}]) == said
+    assert status.of_nodes([*nodes, unheard]) == said
 
 
 def reported(folder, **statuses):
     nodes = [
-        SimpleNamespace(node_id=name, report={"encryption": WELL | it})
+        SimpleNamespace(node_id=name, report=NodeReport(encryption=WELL | it))
         for name, it in statuses.items()
     ]
     partition = SimpleNamespace(voters=[SimpleNamespace(node_id=name) for name in "abc"])

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.errors import DynamoDBError
-from stator_node.engine.cluster_client.view import LOG_ROUND
+from stator_node.engine.cluster_client.node_report import LogRound, NodeReport
 from stator_node.features.log_level import operations
 from stator_node.features.log_level.operations import LogLevels, change_of
 from support import virtual_time
@@ -27,8 +27,8 @@ def test_wrong_members_are_refused(level, minutes):
 
 
 def test_silent_processes_are_named_in_time_and_rounds_only_grow():
-    later = {LOG_ROUND: {"round": 10**15, "override": None}}
-    reports, asked = {"well": later, "silent": later, "unheard": {}}, {}
+    later = NodeReport(log_round=LogRound(10**15))
+    reports, asked = {"well": later, "silent": later, "unheard": NodeReport()}, {}
 
     async def ask(node_id, _code, body, _seconds):
         asked[node_id] = json.loads(body)["round"]
@@ -37,7 +37,12 @@ def test_silent_processes_are_named_in_time_and_rounds_only_grow():
 
     async def run():
         time = asyncio.get_running_loop().time
-        nodes = {it: SimpleNamespace(node_id=it, pod="", report=reports[it]) for it in reports}
+        nodes = {
+            it: SimpleNamespace(
+                node_id=it, pod="", report=reports[it], has_reported=it != "unheard"
+            )
+            for it in reports
+        }
         links = SimpleNamespace(hello=SimpleNamespace(sender_id="own"))
         view, began = SimpleNamespace(nodes=nodes, links=links, ask=ask), time()
         answer = await LogLevels(SimpleNamespace(now=time, monotonic=time), view).ask_all(None)

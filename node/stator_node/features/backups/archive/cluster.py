@@ -52,11 +52,11 @@ class ClusterPartitions:
         self.records_until: Callable[[], int] = int
 
     def known_owner(self) -> str:
-        return max((each.report.get(ARCHIVE, "") for each in self._view.nodes.values()), default="")
+        return max((each.report.archive or "" for each in self._view.nodes.values()), default="")
 
     def check_able(self) -> None:
         self._view.check_informed()
-        if any(ARCHIVE not in node.report for node in self._view.fresh()):
+        if any(node.report.archive is None for node in self._view.fresh()):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     async def close(self, table: Table) -> None:
@@ -135,7 +135,7 @@ class ClusterPartitions:
             return await self._view.ask(node.node_id, code, body, ANSWER_SECONDS) or ((), False)
 
         fresh = self._view.fresh()
-        asked = [of(node) for node in fresh if requests or node.report.get(ARCHIVE, owner) != owner]
+        asked = [of(node) for node in fresh if requests or node.report.archive not in (None, owner)]
         answers = await asyncio.gather(*asked)
         if requests and answers and len(answers) == len(self._view.nodes):
             self._may_begin |= all(is_original for _, is_original in answers)
@@ -158,7 +158,7 @@ class ClusterPartitions:
     async def _ask_all(self, code: OperationCode, asked: object, seconds: float) -> dict[str, Any]:
         """Ask every node that has an archive. Return the answers by node, None for a failure."""
         body = orjson.dumps(asked)
-        nodes = [each.node_id for each in self._view.fresh() if ARCHIVE in each.report]
+        nodes = [each.node_id for each in self._view.fresh() if each.report.archive is not None]
         told = await asyncio.gather(*(self._view.ask(each, code, body, seconds) for each in nodes))
         return dict(zip(nodes, told, strict=True))
 

@@ -94,5 +94,5 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
         runner.stop()
 
     node.requests.register({OperationCode.TASK: receive})
-    node.requests.reported[TASKS] = lambda: 1
+    node.requests.reported[TASKS] = lambda: True
     node.background.append(when_cancelled(stop))

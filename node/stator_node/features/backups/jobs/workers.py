@@ -26,7 +26,7 @@ from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.facts import TaskFacts
 from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
-from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, TASKS, Step, TaskRunner
+from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Step, TaskRunner
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.reports import NodeView
@@ -249,7 +249,7 @@ class _Assignment(_OwnAssignment):
         """
         view, table = self._view, self._task.fills
         for node in view.fresh() if table is not None else ():
-            room = node.report["free_bytes"] - node.report.get("reserve_bytes", 0)
+            room = node.report.free_bytes - node.report.reserve_bytes
             if room < SPARED_MEBIBYTES << 20 and _has_any_of(node, table):
                 said = f"The disk of {node.node_id} has less than {SPARED_MEBIBYTES} MiB left"
                 return {"waits_for": f"{said}: make room."}
@@ -263,7 +263,7 @@ class _Assignment(_OwnAssignment):
         view, table = self._view, self._task.fills
         rebuilding = Counter[int]()
         for each in view.replicas_of(table) if table is not None else ():
-            if not (each.said.get("rebuilding") and each.table.is_being_filled):
+            if not (each.rebuilding and each.table.is_being_filled):
                 continue
             number, voters = each.descriptor.partition_id, each.descriptor.voters
             rebuilding[number] += any(voter.node_id == each.node_id for voter in voters)
@@ -275,13 +275,13 @@ class _Assignment(_OwnAssignment):
     def _assign(self) -> Json | None:
         """Give the task to a process and return None, or return why it waits."""
         view, tasks = self._view, self._workers.tasks
-        if not self._asks_nodes or any(TASKS not in node.report for node in view.fresh()):
+        if not self._asks_nodes or not all(node.report.tasks for node in view.fresh()):
             self._give_to(OWN)
             return None
         able = [
             node.node_id
             for node in view.fresh()
-            if view.links.is_up(node.node_id) and not node.report["ending"]
+            if view.links.is_up(node.node_id) and not node.report.ending
         ]
         # A task that waits for a hanging disk says nothing of it, so it never counts as stuck.
         able = [each for each in able if not view.nodes[each].has_hanging_disk] or able

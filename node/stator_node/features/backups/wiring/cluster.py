@@ -9,7 +9,6 @@ from pathlib import Path
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.object_store.bucket import Store
-from stator_node.engine.object_store.settings import STORE
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.records import Records
 from stator_node.engine.supervisor.pool_problems import pool_problems
@@ -56,7 +55,7 @@ def archive_and_service(
 
 def _stores(own: str, view: ClusterView) -> set[str]:
     """Return the fingerprints of the stores in use."""
-    return {own, *(each.report.get(STORE, UNNAMED) for each in view.fresh())}
+    return {own, *(each.report.object_store or UNNAMED for each in view.fresh())}
 
 
 def _interval(role: ControlRole) -> Interval:

@@ -97,7 +97,7 @@ class Sharing:
             return known[identifier]
 
         shares = self._ledger.shares(spenders)
-        only_count = all(each.report.get(ONLY_COUNTS) for each in self._view.fresh())
+        only_count = all(each.report.only_counts for each in self._view.fresh())
         have_all_answered = len(claims) > 0 and len(claims) == len(nodes)
         self._is_idle = only_count and not shares and have_all_answered
         told = [

@@ -48,7 +48,7 @@ class ClusterReplication:
 
     def check_able(self) -> None:
         self._view.check_informed()
-        if any(REPLICATION not in node.report for node in self._view.fresh()):
+        if not all(node.report.replication for node in self._view.fresh()):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     def node_count(self) -> int:
@@ -89,6 +89,6 @@ class ClusterReplication:
         asked = [
             self._view.ask(node.node_id, code, body, ANSWER_SECONDS)
             for node in self._view.fresh()
-            if REPLICATION in node.report
+            if node.report.replication
         ]
         return [each for answer in await asyncio.gather(*asked) for each in answer or ()]

@@ -154,7 +154,7 @@ def test_a_replica_that_waits_for_a_snapshot_does_not_count_as_a_copy() -> None:
             lags = {each["node_id"]: each["lag"] for each in line["replicas"]}
             assert lags.pop(pod.node.host.node_id) is None
             assert list(lags.values()) == [0, 0]
-            assert cluster.view.nodes[pod.node.host.node_id].report["rebuilding"] == [1]
+            assert cluster.view.nodes[pod.node.host.node_id].report.rebuilding == (1,)
 
     virtual_hosts.run(run())
 

@@ -225,7 +225,7 @@ async def test_what_nodes_lack_a_key_for_the_supervisor_does(pool):
 @in_a_pool
 async def test_while_a_node_has_no_store_the_supervisor_does_the_work(pool):
     del pool.cluster.pods[0].node.requests.reported[TASKS]
-    await pool.until(lambda: any(TASKS not in it.report for it in pool.cluster.view.fresh()))
+    await pool.until(lambda: any(not it.report.tasks for it in pool.cluster.view.fresh()))
     ask, asked = pool.cluster.links.ask, set()
     pool.cluster.links.ask = lambda *words: (asked.add(words[2]), ask(*words))
     await pool.begin()

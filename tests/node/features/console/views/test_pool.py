@@ -8,6 +8,7 @@ import pytest
 from aiohttp import test_utils, web
 
 from cluster.zones import Zones
+from stator_node.engine.cluster_client.node_report import NodeReport, ReportedProblem
 from stator_node.features.console.views import pool
 from stator_node.features.console.web.console import Console
 from support.console.closed_console import console_of
@@ -59,7 +60,7 @@ def test_a_large_pool_shows_the_worst_first_and_the_rest_in_pages():
 
 def test_a_problem_is_shown_with_its_part_and_the_pool_is_not_called_whole():
     hurt = SurveyedPool(tables=1, partitions=1)
-    hurt.view.nodes["z2-0"].report = {"problems": [{"cause": "DiskFull", "detail": "<b>3 MB"}]}
+    hurt.view.nodes["z2-0"].report = NodeReport(problems=(ReportedProblem("DiskFull", "<b>3 MB"),))
 
     async def answer(members):
         return web.Response(body=await hurt.answer(**members))

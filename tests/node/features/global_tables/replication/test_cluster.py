@@ -5,14 +5,14 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.errors import ServiceUnavailable
+from stator_node.engine.cluster_client.node_report import NodeReport
 from stator_node.features.global_tables.replication.applying import CONFLICTS_MAX
 from stator_node.features.global_tables.replication.cluster import (
-    REPLICATION,
     ClusterReplication,
 )
 from support.virtual_time import run
 
-ABLE = {REPLICATION}
+ABLE, UNABLE = NodeReport(replication=True), NodeReport()
 
 
 def cluster_of(*reports, answers=()):
@@ -34,13 +34,13 @@ def cluster_of(*reports, answers=()):
 def test_a_node_without_a_region_holds_new_replicas_back():
     cluster_of(ABLE, ABLE).check_able()
     with pytest.raises(ServiceUnavailable, match="no Region yet"):
-        cluster_of(ABLE, set()).check_able()
+        cluster_of(ABLE, UNABLE).check_able()
 
 
 def test_the_newest_conflicts_of_the_nodes_that_answer_are_listed():
     conflicts = [[time, {}, 0, 0, "east"] for time in range(CONFLICTS_MAX + 1)]
     answers = conflicts[::2], None, conflicts[1::2]  # The fourth node must not be asked.
-    cluster = cluster_of(ABLE, ABLE, ABLE, set(), answers=answers)
+    cluster = cluster_of(ABLE, ABLE, ABLE, UNABLE, answers=answers)
 
     found = run(cluster.conflicts(SimpleNamespace(identifier=1)))
 
