@@ -151,6 +151,12 @@ class ScalingCaller(Caller):
     __slots__ = ()
 
 
+class RestoringCaller(Caller):
+    """A pool's restore, which makes its tables as a client would. No server makes one."""
+
+    __slots__ = ()
+
+
 class Executor(Protocol):
     """Answers DynamoDB operations. `router.Router` is the product's."""
 

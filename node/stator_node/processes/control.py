@@ -93,6 +93,7 @@ def cluster_control(
     role.before_undeletion.append(work.check_undeletion)
     for feature in features.all:
         feature.cluster_control(role, data)
+    role.check_operations()
     of_clients, internal = (
         {name: leadership.confirmed(each) for name, each in operations.items()}
         for operations in (role.operations, role.internal)

@@ -169,6 +169,7 @@ def local_control(
         role.deferred.defer()
     for feature in features.all:
         feature.local_control(role, data)
+    role.check_operations()
     role.operations |= role.life.answered_when_done(role.operations.copy())
     if isinstance(of_tables, MovableClock):
         of_tables.on_moved = expiries.wake

@@ -21,8 +21,8 @@ class ArchivedRecords:
     offer: Callable[[], ByName]
     restore: Callable[[ByName], None]
     count: Callable[[ByName], Mapping[str, int]]  # for people: by a plural noun
-    conflicts: Callable[[ByName], list[str]] = lambda _: []  # the names that forbid a restore
-    obstacle: Callable[[ByName], str | None] = lambda _: None  # another reason, with its remedy
+    # Why this pool cannot take these records, with the remedy. An archive may have none.
+    obstacle: Callable[[ByName], str | None] = lambda _: None
     is_secret: bool = False  # the pool key seals them
     # The text of each policy, after the name of its record.
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()
@@ -34,8 +34,8 @@ class ArchivedRecords:
     # Set for records that guard items, which are then restored no later than these are known.
     # It takes a function to call at each change.
     watch: Callable[[Callable[[], None]], None] | None = None
-    # Records are back before the first table is made. These instead are named by tables, and each
-    # is restored once its table is made, in every try.
+    # Records are back before the first table serves. These instead are named by tables, and are
+    # restored once all tables are made, in every try.
     adopts_tables: bool = False
     # Awaited before the restore ends, for records that wait until their tables are ACTIVE.
     finish: Callable[[], Awaitable[None]] | None = None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol
@@ -25,6 +26,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import ApiOperation, AskRegion, Caller, Clock, ItemStore, RegionListener
+from stator_node.pending import Pending
 from stator_node.problems import Problems
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.deferred import DeferredParts
@@ -145,6 +147,8 @@ class ControlRole(Role):
         # Those that clients get. A feature may replace one with its own.
         self.operations: dict[str, ApiOperation] = {**life.operations()}
         self.deferred = DeferredParts(self, self.operations)
+        # Raises DynamoDBError for one of `operations` that the pool does not take now.
+        self.check_operation: Callable[[str], None] = lambda _: None
         self.internal: dict[str, ApiOperation] = {}  # that only gateways ask
         self.requests: dict[int, Callable[[dict[str, Any]], bytes]] = {}  # by OperationCode
         # By kind: the resources of a name, as policies see them.
@@ -163,6 +167,17 @@ class ControlRole(Role):
         self.with_recovery: Callable[[Table, int], Table] | None = None
         # Returns when a table's last complete check ended, and its result.
         self.last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
+
+    def check_operations(self) -> None:
+        """Put `check_operation` before each operation. Call it once all features have theirs."""
+        for name, operation in self.operations.items():
+            self.operations[name] = partial(self._checked, name, operation)
+
+    def _checked(
+        self, name: str, operation: ApiOperation, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        self.check_operation(name)
+        return operation(body, caller)
 
     def run_with_minutes(self, work: Work) -> None:
         """Like `run`, but wait until CloudWatch's minutes are loaded, or they would seem lost."""

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from simulation.deleted_tables.keeping_pool import follow, in_both
+from simulation.product.client import Failed
 from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from simulation.quorum_recovery.test_reconciliation import (
     DEFINED,
@@ -180,6 +181,8 @@ def test_the_table_of_a_cancelled_pool_restore_comes_back_with_its_policy_and_ta
         await lose_once_archived(pool)
         await pool.ask("StatorRestoreAll", ClientToken="all")
         await until_stored(pool, 10)
+        with pytest.raises(Failed, match="takes no change until its first table serves"):
+            await pool.client.once(pool.region, "iam:CreateUser", {"UserName": "early"})
         await pool.ask("StatorCancelRestore", "Music")
         await pool.until_kept()
 

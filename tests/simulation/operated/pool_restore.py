@@ -20,9 +20,11 @@ async def restore_pool(run):
     key = run.server.objects["secrets", HOME, naming.pool_key_secret_name("default")]
     name = {"namespace": HOME, "name": naming.pool_key_secret_name(POOL)}
     pool = manifest("StoragePool", HOME, POOL, **spec)
+    # A team gets its key with its first Table. This one waits, and makes no table.
     first = manifests.table("red", "first", "red.first", pool=f"{HOME}/{POOL}")
+    first["spec"]["adoptionPolicy"] = "Adopt"
     objects.apply_from_git(run.server, [key | {"metadata": name}, pool, first])
-    await _until(run, "the team gets no key", lambda: _reads(run, "red.first"))
+    await _until(run, "the team gets no key", lambda: _has_key(run))
     await _until(run, "a pool is not restored", lambda: _is_restored(run, spec["teams"]))
     _set_teams(run, spec["teams"])
     own = next(name for name, it in run.people.tables.items() if it.namespace == "red")
@@ -44,6 +46,14 @@ async def _reads(run, table_name):
     if secret := run.server.objects.get(SECRET):
         with contextlib.suppress(Failed):
             await run.ask("Scan", POOL, key_in(secret), TableName=table_name)
+            return True
+    return False
+
+
+async def _has_key(run):
+    if secret := run.server.objects.get(SECRET):
+        with contextlib.suppress(Failed):
+            await run.ask("ListTables", POOL, key_in(secret))
             return True
     return False
 

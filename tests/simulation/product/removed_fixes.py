@@ -86,6 +86,11 @@ FIXES = {
         ("few steps", "one process", "no regions", "recovery", "lose_region"),
         [("restore/sources.py", "if found and seconds is None and not is_live:", "if False:")],
     ),
+    "restore-enters-serving-pool": Fix(
+        "restored into one that serves",
+        ("few steps", "one process", "no regions", "recovery", "lose_region"),
+        [("restore/pool_restores.py", "if not audit_tables.is_of_audit(each)]", "if False]")],
+    ),
     "new-index-misses-writes": Fix(
         "an index differs|a check has found damage",
         (

@@ -75,6 +75,8 @@ async def story(pool):
     pool.allow_time()
 
     found["lost"] = await restored_keys(pool, "Lost", UseLatestRestorableTime=True)
+    await pool.ask("DeleteTable", "Lost")
+    await pool.until("[]", "ListTables")
     shown = await pool.until("'COMPLETED', 'StartTime'", "StatorRestoreAll", ClientToken="all")
     found["pool"] = (await pool.keys())[len(KEYS) :]
     instant = shown["Restore"]["RestoreDateTime"]

@@ -28,7 +28,7 @@ class ArchivedPool(Restoring):
         self.account = AccountStore(node.store, node.life.storage_failed, node.clock, self.number)
         self.kinds = {"account": archived_account(self.account)}
         records = ControlRecords(self.kinds, self.key, self.number, "a test", self.region)
-        node.backups.restore_pools(records)
+        self.gate = node.backups.restore_pools(records)
         archiver = RecordArchiver(node.archive_manager, records, is_asked_for=True)
         self._archiving = asyncio.create_task(archiver.run())
 

@@ -203,6 +203,8 @@ class TableLifecycle:
         self.check_vectors: Callable[[], None] = lambda: None
         # Raises DynamoDBError if there is no room for this new table, or for another index of it.
         self.check_growth: Callable[[Table], None] = lambda _: None
+        # Raises DynamoDBError while this caller may not make this table.
+        self.check_creation: Callable[[Table, Caller], None] = lambda _table, _caller: None
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may
@@ -257,6 +259,7 @@ class TableLifecycle:
     def check_new(self, table: Table, caller: Caller) -> None:
         """Raise what a CreateTable of this table would for the limits and quotas."""
         self._check_room()
+        self.check_creation(table, caller)
         self.check_growth(table)
         self._within_quotas(self._possible(Change(None, table, b"")), caller)
 
@@ -406,6 +409,7 @@ class TableLifecycle:
         table = request.table(
             identifiers, str(machine.new_uuid()), self._clock.now(), caller.region, self.account
         )
+        self.check_creation(table, caller)
         table = self.keys.selected(table)
         return Change(None, table, orjson.dumps(request.answer(table)))
 

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import itertools
 from dataclasses import replace
+from functools import partial
 from math import inf
 
 from simulation.machines.clocks import EPOCH_SECONDS
@@ -24,6 +25,7 @@ from simulation.product.steps.regions import (
 from simulation.promise import PromiseBroken
 from stator_core.features.backups.archive.objects import TIMELINES
 from stator_core.features.backups.archive.pool_objects import RECORDS
+from support.one_node import table_body
 
 SILENT_SECONDS = 5.0  # until a cut connection between Regions is given up
 COMMAND_SECONDS = 0.5  # between two commands of a person
@@ -64,6 +66,8 @@ async def lose_pools(scene, *lost, begins_twice=False):
             with contextlib.suppress(Refused), backups.must_end_well(region):
                 if begins_twice and not old.earlier_owners:
                     await _abandon_a_restore(scene, region)
+                elif not old.earlier_owners and scene.maybe(0.5):
+                    await _restore_into_a_serving_pool(scene, region)
                 await _restore_pool(scene, old, region, own)
         for copy in [each for each in eventual if each.table.copies]:
             with contextlib.suppress(Refused):  # The survivor may have been deleted.
@@ -163,24 +167,39 @@ async def _give_up(survivor, lost):
     return False
 
 
+async def _restore_into_a_serving_pool(scene, region):
+    """A pool that has a table refuses the restore. That table is then deleted."""
+    name, call = scene.run.new_table_name(), partial(scene.client.call, region)
+    await call("CreateTable", done_if="InUse", **table_body(name))
+    with contextlib.suppress(Refused):
+        shown = await call("StatorRestoreAll", ClientToken="serving", AllowEmpty=True)
+        raise PromiseBroken(f"a pool is restored into one that serves {name}: {shown}")
+    await _delete(scene, region, name)
+
+
 async def _abandon_a_restore(scene, region):
-    """Cancel a pool's restore once a table is finished, and delete what it leaves."""
+    """Cancel a pool's restore, at once or when a table is finished, and delete what it leaves."""
 
     async def ask(**body):
         body["AllowEmpty"] = True
         answer = await scene.client.call(region, "StatorRestoreAll", ClientToken="first", **body)
         return answer["Restore"]
 
+    is_early = scene.maybe(0.3)
     with contextlib.suppress(Refused):  # The next restore is judged for that.
         while (shown := await ask())["Status"] == "IN_PROGRESS":
-            if "COMPLETED" in str(shown["Tables"]):
+            if is_early or "COMPLETED" in str(shown["Tables"]):
                 await ask(Cancel=True)
             await scene.client.wait(f"the pool's first restore does not end: {shown}")
-        for name in (each["TableName"] for each in shown["Tables"]):
-            with contextlib.suppress(Refused):
-                await scene.client.call(region, "DeleteTable", TableName=name, retry_if="InUse")
-                while await scene.client.call(region, "DescribeTable", TableName=name):
-                    await scene.client.wait(f"the restored table {name} is not deleted")
+        for each in shown["Tables"]:
+            await _delete(scene, region, each["TableName"])
+
+
+async def _delete(scene, region, name):
+    with contextlib.suppress(Refused):
+        await scene.client.call(region, "DeleteTable", TableName=name, retry_if="InUse")
+        while await scene.client.call(region, "DescribeTable", TableName=name):
+            await scene.client.wait(f"the table {name} of a new pool is not deleted")
 
 
 async def _restore_pool(scene, lost, region, served):

@@ -58,6 +58,7 @@ logger = logging.getLogger(__name__)
 
 USES_SECONDS: Final = 300.0  # between two savings of when keys were used
 AGAIN_SECONDS: Final = 1.0
+NAMED_MAX: Final = 10  # entities in a refusal
 CHANGES_KEPT_MAX: Final = 4_096  # A gateway that is further behind gets the whole account.
 _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
@@ -352,13 +353,17 @@ def _entities(records: Records | ByName) -> dict[str, Entity]:
 def archived_account(store: AccountStore) -> ArchivedRecords:
     """Offer the account to the archive, without what is declared: files or objects bring that."""
 
-    def conflicts(archived: ByName) -> list[str]:
-        """Return the archived entities that differ from one of the same name here.
+    def obstacle(archived: ByName) -> str | None:
+        """Refuse while this pool has an entity that the archive lacks, or has in another state.
 
-        Entities name each other, so a namesake would give or get rights that it never had.
+        Entities name each other, so a mixed account would give rights that nobody has granted.
         """
-        own = {name.lower(): each for name, each in store.archived().items() if _kind(name)}
-        return [name for name, each in archived.items() if own.get(name.lower(), each) != each]
+        own = store.archived().items()
+        others = sorted(name for name, each in own if _kind(name) and archived.get(name) != each)
+        if others:
+            named = ", ".join(others[:NAMED_MAX]) + (" and more" if others[NAMED_MAX:] else "")
+            return f"This pool has its own {named}: delete them, or take an empty pool"
+        return None
 
     def count(archived: ByName) -> Counter[str]:
         return Counter(filter(None, map(_kind, archived)))
@@ -374,7 +379,7 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
         store.archived,
         store.restore,
         count,
-        conflicts,
+        obstacle,
         is_secret=True,
         policies=policies,
         with_policies=_with_policies,

@@ -36,6 +36,7 @@ from stator_node.features.backups.jobs.restore.archived_access import ArchivedAc
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources, SharedArchive
 from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
+from stator_node.features.backups.jobs.restore.restore_gate import RestoreGate
 from stator_node.features.backups.jobs.restore.restores import Restores
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
@@ -124,10 +125,12 @@ class BackupService:
         self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
         self._chores += (partial(context.loader.clear_orphans, self.jobs), bulk_puts.release_ended)
 
-    def restore_pools(self, records: ControlRecords) -> None:
-        """Answer StatorRestoreAll, if there is an archive. Call it before `run`."""
-        if self._context is not None:
-            self._operations |= PoolRestores(self._context, self._restores, records).operations()
+    def restore_pools(self, records: ControlRecords) -> RestoreGate:
+        """Answer StatorRestoreAll. It needs an archive. Call it before `run`."""
+        assert self._context is not None
+        restores = PoolRestores(self._context, self._restores, records)
+        self._operations |= restores.operations()
+        return restores.gate
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""

@@ -33,7 +33,7 @@ def attach(
     if settings.store is not None:
         region, label = settings.regions.own if settings.regions else None, settings.label
         records = ControlRecords(role.archived, role.pool_key, settings.account, label, region)
-        service.restore_pools(records)
+        role.check_operation = service.restore_pools(records).check_operation
         role.with_recovery = archive.with_recovery
         is_named = not settings.store.makes_keys
         role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)

@@ -253,18 +253,19 @@ def test_an_account_without_anybody_offers_nothing():
     assert archived_account(with_users()).offer() == {}
 
 
-def test_a_restore_holds_at_once_and_after_a_restart_and_keeps_who_was_there():
+def test_a_restore_can_be_repeated_and_holds_at_once_and_after_a_restart():
     old, disk = with_users("ann"), MemoryItemStore()
-    offered, new = archived_account(old).offer(), with_users("bob", disk=disk)
+    offered, new = archived_account(old).offer(), with_users(disk=disk)
     for _ in range(2):
-        assert archived_account(new).conflicts(offered) == []
+        assert archived_account(new).obstacle(offered) is None
         archived_account(new).restore(offered)
 
     for account in (new.directory.account(), with_users(disk=disk).account):
-        assert sorted(each.name for each in account.entities()) == ["ann", "bob"]
+        assert [each.name for each in account.entities()] == ["ann"]
         assert account.secret == old.account.secret
 
 
-def test_a_namesake_in_any_case_is_a_conflict():
+def test_any_user_that_is_not_the_archived_one_is_in_the_way_of_a_restore():
     offered = archived_account(with_users("ann", "bob")).offer()
-    assert archived_account(with_users("Ann")).conflicts(offered) == ["users/ann"]
+    why = archived_account(with_users("Ann", "cy")).obstacle(offered)
+    assert "its own users/Ann, users/cy: delete them" in why

@@ -14,9 +14,13 @@ from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import PoolRestoreFacts
 
 
+def is_of_audit(table: Table) -> bool:
+    return table.key_names == AUDIT_KEY_NAMES
+
+
 def is_replaced(source: Table, present: Mapping[str, Table]) -> bool:
     own = present.get(source.name)
-    return own is not None and own.key_names == source.key_names == AUDIT_KEY_NAMES
+    return own is not None and is_of_audit(own) and is_of_audit(source)
 
 
 def leave_out(facts: PoolRestoreFacts, source: Table) -> None:

@@ -1,19 +1,22 @@
 """StatorRestoreAll: a job that restores each table of another pool, and its control records.
 
 The job is named by that pool's owner, and has the plan among its facts. So a repeated request finds
-it, and the instant stays. Each table is a job of `restores.py`. Invariants: nothing is made before
-all is known to be feasible; nothing that is there is replaced; the records are restored once,
-and before any table is made.
+it, and the instant stays. Each table is a job of `restores.py`. The states: docs/design/birth.md.
+
+Invariants: it begins only in a pool without clients' tables, and when all is known to be feasible;
+the records are restored once, just before the first table serves. So an earlier failure leaves
+nothing to undo but unfinished tables.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from dataclasses import replace
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.scheduling import WorkClass
-from stator_core.errors import DynamoDBError, LimitExceededException, ValidationException
+from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
 from stator_core.features.backups.archive import pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan, seconds_of, some
@@ -22,12 +25,11 @@ from stator_core.features.backups.requests import overrides, restore_all
 from stator_core.features.backups.requests.members import shown_time
 from stator_core.features.backups.requests.restore_all import RestoreAll
 from stator_core.json_types import Members
-from stator_core.limits import TABLES_MAX
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.policies.moved_tables import lapses
 from stator_core.model.replicas.marks import as_unconfirmed
 from stator_core.model.tables.arn import region_of
-from stator_core.model.tables.table import Table, from_json
+from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
@@ -39,20 +41,22 @@ from stator_node.features.backups.jobs.facts import (
     PoolRestoreJob,
     RestoreJob,
 )
-from stator_node.features.backups.jobs.jobs import CANCELLED, FOR_TURN
+from stator_node.features.backups.jobs.jobs import FOR_TURN
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore import audit_tables, pool_settings, restores
-from stator_node.features.backups.jobs.restore.pool_settings import settings_of
+from stator_node.features.backups.jobs.restore.pool_settings import Settings, settings_of
 from stator_node.features.backups.jobs.restore.pool_sources import History, PoolSources
+from stator_node.features.backups.jobs.restore.restore_gate import RestoreGate
 from stator_node.features.backups.jobs.restore.sources import Source
 from stator_node.features.backups.jobs.stator_operations import token_of
-from stator_node.interfaces import Caller
+from stator_node.interfaces import Caller, RestoringCaller
 from stator_node.roles.archived_records import ByName
 from stator_node.scheduler import running_scheduler
 
 LOOK_SECONDS = 0.2
 ACTIVATING_MAX = 100  # tables at once: the lifecycle refuses too many
 TOKENS_MAX = 100
+FOR_RECORDS = "the pool's records are not back yet"
 
 
 class PoolRestores:
@@ -65,6 +69,10 @@ class PoolRestores:
         self._records = records
         self._sources = PoolSources(context)
         self._lookups = Lookups()
+        self.gate = RestoreGate(next(reversed(context.jobs.of(POOL_RESTORE)), None))
+        self._settings: Settings | None = None  # of the running job, once it has read them
+        context.life.check_creation = self.gate.check_creation
+        tables.before_serving = self._before_serving
         context.jobs.register(POOL_RESTORE, self._work, self._reconcile)
 
     def operations(self) -> dict[str, Operation]:
@@ -75,6 +83,7 @@ class PoolRestores:
         if (job := self._begun(request, token)) is None:
             if request.cancels:
                 raise ValidationException("No restore of a pool has begun")
+            self._check_empty()
             asked = _asked(request)
             plan, history = await self._lookups.result(self._sources.plan, request.owner, asked)
             # A repeat of this request may have come while the store was read.
@@ -83,7 +92,7 @@ class PoolRestores:
                 restore_all.check_empty_tables(request, _tables(facts))
                 if request.is_dry_run:
                     return {"Restore": _planned(plan.owner, facts) | {"Status": "FEASIBLE"}}
-                job = self._jobs.start(POOL_RESTORE, plan.owner, facts)
+                job = self._start_job(plan.owner, facts)
         if request.cancels and job.ended is None:
             self._jobs.cancel(job)
         elif not (request.is_dry_run or request.cancels or token in job.facts["tokens"]):
@@ -100,15 +109,11 @@ class PoolRestores:
             return own
         if not (its := [each for each in jobs if request.owner in (None, each.name)]):
             return None
-        job, asked = its[-1], _asked(request)
-        instant, children = seconds_of(job.facts["instant"]), self._children(job)
-        is_same = asked in (pool_plan.stamp_of(instant), job.facts["asked"])
-        is_anything_left = self._living_ids() & {each.facts["table_id"] for each in children}
-        if job.ended is not None and not (is_anything_left or request.cancels):
-            # Another try would skip the tables that had been finished.
-            is_given_up = job.failure == CANCELLED or not all(each.failure for each in children)
-            return job if is_same and not is_given_up else None
-        if asked is not None and not is_same:
+        job, instant = its[-1], seconds_of(its[-1].facts["instant"])
+        has_tables = self._living_ids() & {each.facts["table_id"] for each in self._children(job)}
+        if job.ended is not None and not (has_tables or request.cancels):
+            return None
+        if _asked(request) not in (None, pool_plan.stamp_of(instant), job.facts["asked"]):
             raise ValidationException(
                 f"This pool has been restored as of {shown_time(instant)}, or is being. For "
                 "another time, cancel that and delete its tables, or take an empty pool"
@@ -124,23 +129,40 @@ class PoolRestores:
         """Add a request's token to a job, and restart it if it failed. Raises StorageFailed."""
         job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
         if job.ended is not None and job.failure:
-            facts = job.facts | {"try": job.facts["try"] + 1}
-            return self._jobs.start(POOL_RESTORE, job.name, facts)
+            return self._start_job(job.name, job.facts | {"try": job.facts["try"] + 1})
         self._jobs.save(job)
         return job
 
+    def _start_job(self, owner: str, facts: PoolRestoreFacts) -> PoolRestoreJob:
+        self.gate.job = job = self._jobs.start(POOL_RESTORE, owner, facts)
+        return job
+
     # Before anything is made.
+
+    def _check_empty(self) -> None:
+        if job := self.gate.running():
+            raise ValidationException(
+                f"The pool {job.name} is being restored here. Wait for that, or run `stator archive"
+                f" cancel {job.name}`"
+            )
+        tables = self._context.catalog.tables.values()
+        if names := [each.name for each in tables if not audit_tables.is_of_audit(each)]:
+            raise ValidationException(
+                f"A whole pool is restored only into one without tables, and this one has"
+                f" {some(names)}. Nothing was changed. Take an empty pool, delete these tables and"
+                " wait until they are gone, or restore single tables with `stator archive restore`"
+            )
 
     def _checked(
         self, plan: PoolPlan, history: History, asked: int | None, token: str
     ) -> PoolRestoreFacts:
         """Check that a plan fits this pool, and return its job's facts. Raises DynamoDBError."""
+        self._check_empty()  # The store was read meanwhile.
         self._check_tables(history.record)
         try:
             record, opened, warnings = settings_of(history, plan.tables, self._records)
         except PoolKeyRefused as error:
             raise ValidationException(f"The archive cannot be read: {error}.") from None
-        self._check_nothing_left(plan, opened)
         if why := self._obstacle(opened):
             raise ValidationException(why)
         counts: Counter[str] = Counter()
@@ -169,11 +191,8 @@ class PoolRestores:
 
     def _obstacle(self, opened: dict[str, ByName]) -> str | None:
         """Return why the records cannot be restored. The request asks, and its job asks again."""
-        for name, records in opened.items():
-            kind = self._records.kinds[name]
-            if taken := kind.conflicts(records):
-                return f"This pool has its own {some(taken)}: delete them, or take an empty pool"
-            if why := kind.obstacle(records):
+        for name, kind in self._records.kinds.items():
+            if why := kind.obstacle(opened.get(name, {})):
                 return why
         return None
 
@@ -184,14 +203,9 @@ class PoolRestores:
                 f"That pool's account is {record.account}, which its policies name, and this one's "
                 f"is {self._records.account}: start this pool with the same"
             )
-        wanted = [each for each in record.tables if not audit_tables.is_replaced(each, present)]
-        if taken := [each.name for each in wanted if each.name in present]:
-            raise ValidationException(
-                f"This pool has tables named {some(taken)}: delete them, or take an empty pool"
-            )
-        if len(present) + len(wanted) > TABLES_MAX:
-            raise LimitExceededException(f"A pool has at most {TABLES_MAX} tables")
-        for table in wanted:
+        for table in record.tables:
+            if audit_tables.is_replaced(table, present):
+                continue
             if table.key_name and not (life.keys.encrypts or life.keys.state(table.key_name)):
                 raise ValidationException(
                     f"Table {table.name} needs the encryption key {table.key_name}, and this pool "
@@ -202,19 +216,6 @@ class PoolRestores:
                 self._context.loader.check(definition, self._maker_of(table))
             except DynamoDBError as error:
                 raise type(error)(f"Table {table.name}: {error.message}") from None
-
-    def _check_nothing_left(self, plan: PoolPlan, opened: dict[str, ByName]) -> None:
-        """Refuse while records of another instant are here, such as a key revoked between them."""
-        earlier = self._jobs.get(POOL_RESTORE, plan.owner)
-        if earlier is None or earlier.facts["record"] == plan.record:
-            return
-        for name, kind in self._records.kinds.items():
-            absent: ByName = {it: {} for it in kind.offer() if it not in opened.get(name, {})}
-            if left := kind.conflicts(absent):
-                raise ValidationException(
-                    f"This pool was restored as of another time before, and has {some(left)}, "
-                    "which the archive lacks at this one: delete them, or take an empty pool"
-                )
 
     def _check_policies(self, record: PoolRecord, opened: dict[str, ByName], own: str) -> None:
         """Refuse to give the tables ARNs of the Region `own` if that would lift a Deny."""
@@ -229,7 +230,8 @@ class PoolRestores:
 
     def _maker_of(self, table: Table) -> Caller:
         """Return a caller under whom the table keeps its ARN, because policies name it by that."""
-        return Caller("", self._records.account, self._records.region or region_of(table.arn))
+        region = self._records.region or region_of(table.arn)
+        return RestoringCaller("", self._records.account, region)
 
     # The job.
 
@@ -250,7 +252,9 @@ class PoolRestores:
                 await self._begin(job)
             except (NotRestorable, PoolKeyRefused) as error:
                 why = str(error)
-        job.waits_for = None
+        self._settings, job.waits_for = None, None
+        if not job.facts["has_records"]:
+            job.failure = job.failure or why  # Its tables must not serve.
         while running := [each for each in self._children(job) if each.ended is None]:
             if job.failure is not None:
                 for child in running:
@@ -258,12 +262,6 @@ class PoolRestores:
             await asyncio.sleep(LOOK_SECONDS)
         for finish in filter(None, [each.finish for each in self._records.kinds.values()]):
             await finish()
-        for child in self._children(job):  # This request's own record may have taken the name.
-            if child.failure and self._context.loader.table_of(child) is None:
-                source = from_json(child.facts["settings"])
-                if audit_tables.is_replaced(source, self._context.catalog.tables):
-                    audit_tables.hand_on_policy(self._context, source)
-                    audit_tables.leave_out(job.facts, source)
         failed = [each for each in self._children(job) if each.failure]
         if failed and why is None:
             names = [each.facts["told"]["TargetTableName"] for each in failed]
@@ -271,39 +269,63 @@ class PoolRestores:
         job.failure = job.failure or why
 
     async def _begin(self, job: PoolRestoreJob) -> None:
-        """Restore the records, and start all tables' jobs at once, so they take their names."""
+        """Start all tables' jobs, and return when the records are back or no table is left."""
         facts = job.facts
         stored = await self._sources.read(job.name, facts["record"], facts["asked"])
         history = await self._sources.history(stored, _tables(facts))
-        record, opened, _ = settings_of(history, _tables(facts), self._records)
-        self._context.archive_manager.shared.interval.inherit(record.interval_seconds)
-        sources = {each.name: each for each in record.tables}
-        if not facts["has_records"]:
-            self._restore_records(record, opened)
-            facts["has_records"] = True
-            self._jobs.save(job)
+        self._settings = settings = settings_of(history, _tables(facts), self._records)
+        sources = {each.name: each for each in settings.record.tables}
         for plan in _tables(facts):
             child = self._jobs.get(RESTORE, _child_name(job, plan))
             if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
                 continue
             if child is not None and self._has_left_its_table(child):
                 self._jobs.start(RESTORE, child.name, child.facts | {"try": facts["try"]})
-            elif plan.name in sources:
-                await self._start(job, plan, sources[plan.name])
-            else:
+            elif plan.name not in sources:
                 raise NotRestorable(f"the archive no longer has table {plan.name}")
-        self._adopt_tables(job, record)
+            elif audit_tables.is_replaced(sources[plan.name], self._context.catalog.tables):
+                audit_tables.hand_on_policy(self._context, sources[plan.name])
+                audit_tables.leave_out(facts, sources[plan.name])  # It was made since the last try.
+            else:
+                await self._start(job, plan, sources[plan.name])
+        while not facts["has_records"]:
+            children = self._children(job)
+            if any(each.ended is None for each in children):
+                await asyncio.sleep(LOOK_SECONDS)
+            elif children and all(each.failure for each in children):
+                return
+            else:  # It has no tables, or they have served before a quorum recovery.
+                self._restore_records(job, settings)
+        self._adopt_tables(job, settings.record)
 
-    def _restore_records(self, record: PoolRecord, opened: dict[str, ByName]) -> None:
-        """Restore all kinds or none. Raises NotRestorable, StorageFailed."""
+    def _before_serving(self) -> None:
+        """Restore the records, unless they are back. Raises ServiceUnavailable, StorageFailed."""
+        if (job := self.gate.running()) is None or job.facts["has_records"]:
+            return
+        if job.failure is None and self._settings is not None:
+            try:
+                self._restore_records(job, self._settings)
+                return
+            except NotRestorable as error:
+                self._jobs.fail(job, str(error))
+        raise ServiceUnavailable(FOR_RECORDS)
+
+    def _restore_records(self, job: PoolRestoreJob, settings: Settings) -> None:
+        """Restore all kinds or none. It is safe to repeat. Raises NotRestorable, StorageFailed."""
+        record, opened, _ = settings
         if why := self._obstacle(opened):
             raise NotRestorable(why)
+        self._context.archive_manager.shared.interval.inherit(record.interval_seconds)
+        planned = {each.name for each in _tables(job.facts)}
         for table in record.tables:
-            if audit_tables.is_replaced(table, self._context.catalog.tables):
+            is_replaced = audit_tables.is_replaced(table, self._context.catalog.tables)
+            if is_replaced and table.name not in planned:
                 audit_tables.hand_on_policy(self._context, table)
         for name, records in opened.items():
             if not self._records.kinds[name].adopts_tables:
                 self._records.kinds[name].restore(records)
+        self._jobs.save(replace(job, facts=job.facts | {"has_records": True}))
+        job.facts["has_records"] = True
 
     def _adopt_tables(self, job: PoolRestoreJob, record: PoolRecord) -> None:
         """Restore the records that need their table, but none for a namesake of that table."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from functools import partial
 from operator import itemgetter
 from typing import Any
@@ -52,7 +53,7 @@ from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import Filling
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.workers import Task
-from stator_node.interfaces import Caller
+from stator_node.interfaces import Caller, RestoringCaller
 from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
@@ -71,6 +72,8 @@ class Restores:
         self._backups = backups
         self._sources = Sources(context)
         self.remote: RemoteSources | None = None  # where there are Regions
+        # Called just before a table of a pool's restore serves. An error of `PASSING` delays that.
+        self.before_serving: Callable[[], None] = lambda: None
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
         context.jobs.register(RESTORE, self._work, self._reconcile)
 
@@ -202,11 +205,12 @@ class Restores:
 
     def _begin(self, job: RestoreJob) -> Table:
         facts = job.facts
-        begun = job, facts["definition"], Caller("", *facts["caller"]), facts["summary"]
+        definition, summary = facts["definition"], facts["summary"]
         if "settings" not in facts:
-            return self._loader.begin(*begun)
-        source = from_json(facts["settings"])
-        return self._loader.begin(*begun, lambda it: restore_all.guarded_as(it, source))
+            return self._loader.begin(job, definition, Caller("", *facts["caller"]), summary)
+        guarded = partial(restore_all.guarded_as, source=from_json(facts["settings"]))
+        caller = RestoringCaller("", *facts["caller"])
+        return self._loader.begin(job, definition, caller, summary, guarded)
 
     def _table_of(self, job: RestoreJob) -> Table:
         """Return the job's table. That of a pool's restore is created only now."""
@@ -261,8 +265,11 @@ class Restores:
             await self._loader.finish(job)
 
     async def _finish_as(self, job: RestoreJob, source: Table) -> None:
-        now = self._context.clock.now
-        await self._loader.finish(job, lambda it: restore_all.with_settings(it, source, now()))
+        def with_settings(filled: Table) -> Table:
+            self.before_serving()
+            return restore_all.with_settings(filled, source, self._context.clock.now())
+
+        await self._loader.finish(job, with_settings)
         table = self._loader.table_of(job)
         if table and table.status != "DELETING" and source.recovery_days > table.recovery_days:
             await self._context.archive_manager.set_recovery(table, source.recovery_days)

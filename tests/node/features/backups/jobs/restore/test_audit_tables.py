@@ -1,34 +1,67 @@
-"""A pool that audits to a table is restored, whenever that table appears."""
+"""A pool that audits to a table is restored, whichever of the two has that table."""
 
-import asyncio
+from functools import partial
 
 import pytest
 
+from stator_core.errors import ResourceInUseException
 from stator_core.model.tables.table import ResourcePolicy
 from stator_node.features.access.audit.table import _DEFINITION
-from support import virtual_hosts
-from support.backups.archived_pool import ArchivedPool
+from support.backups.archived_pool import ArchivedPool, in_virtual_time
+from support.one_node import CALLER
 
 AUDIT = _DEFINITION | {"TableName": "audit"}
 POLICY = ResourcePolicy("{}", "1")
+TEXT = {"S": "x"}
 
 
-@pytest.mark.parametrize("is_late", [False, True])
-def test_the_new_audit_table_stays_and_gets_the_old_policy(is_late):
-    async def story():
-        old = await ArchivedPool().make("Ann")
-        await old.process.create(AUDIT)
-        old.process.life.save(old.tables["audit"].changed(policies=(POLICY,)))
-        pool = await old.lose()
-        if is_late:
-            pool.archive.before = lambda *_: asyncio.sleep(0.01)
-            await pool.ask(ClientToken="one", AllowEmpty=True)
-        await pool.process.create(AUDIT)
+async def lost_pool():
+    old = await ArchivedPool().make("Ann")
+    await old.process.create(AUDIT)
+    old.process.life.save(old.tables["audit"].changed(policies=(POLICY,)))
+    return old, await old.lose()
 
-        shown = await pool.restore_all()
 
-        assert (shown["Status"], await pool.keys("Ann")) == ("COMPLETED", ["first"])
-        assert f"--table-id {old.tables['audit'].table_id}" in shown["Warnings"][-1]
-        assert pool.tables["audit"].policies == (POLICY,)
+@in_virtual_time
+async def test_the_new_audit_table_stays_and_gets_the_old_policy():
+    old, pool = await lost_pool()
+    await pool.process.create(AUDIT)
 
-    virtual_hosts.run(story())
+    shown = await pool.restore_all(AllowEmpty=True)
+
+    assert (shown["Status"], await pool.keys("Ann")) == ("COMPLETED", ["first"])
+    assert f"--table-id {old.tables['audit'].table_id}" in shown["Warnings"][-1]
+    assert pool.tables["audit"].policies == (POLICY,)
+
+
+@in_virtual_time
+async def test_during_the_restore_the_audit_makes_its_table_unless_that_is_being_restored():
+    _, pool = await lost_pool()
+    await pool.ask(ClientToken="one", AllowEmpty=True)
+    create = partial(pool.process.life.carry_out, "CreateTable", caller=CALLER)
+
+    create(AUDIT | {"TableName": "renamed"})
+    with pytest.raises(ResourceInUseException):
+        create(AUDIT)
+
+    assert (await pool.restore_all())["Status"] == "COMPLETED"
+    assert pool.tables["audit"].policies == (POLICY,)
+
+
+@in_virtual_time
+async def test_one_that_the_audit_has_made_since_the_last_try_stays_too():
+    old = await ArchivedPool().make("Ann")
+    await old.process.create(AUDIT)
+    old.process.life.save(old.tables["audit"].changed(policies=(POLICY,)))
+    wish = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    await old.call("PutItem", TableName="audit", Item={"tableName": TEXT, "moment": TEXT})
+    await old.call("UpdateContinuousBackups", TableName="audit", **wish)
+    pool = await old.lose()
+    await pool.ask(ClientToken="one")
+    for name in pool.names(f"{old.tables['audit'].archive_timeline}/slices/"):
+        del pool.archive.objects[name]
+    assert (await pool.restore_all())["Status"] == "FAILED"
+    await pool.process.create(AUDIT)
+
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+    assert pool.tables["audit"].policies == (POLICY,)

@@ -10,6 +10,7 @@ from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.writing import archiver
+from stator_node.features.backups.jobs.facts import RESTORE
 from stator_node.features.backups.jobs.restore import pool_restores
 from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
@@ -186,9 +187,10 @@ async def test_a_failed_table_is_taken_up_at_the_same_instant_though_the_source_
 
 
 @in_virtual_time
-async def test_a_cancelled_one_leaves_no_unfinished_table():
+async def test_one_that_is_cancelled_before_a_table_serves_is_thrown_away_whole():
     pool = await lost_pool()
     assert "has begun" in await pool.refusal("StatorRestoreAll", Cancel=True)
+    objects = dict(pool.archive.objects)
     owner = (await pool.ask(ClientToken="one"))["Owner"]
     free = pool.hold_slices()
     await pool.until(lambda: len(pool.tables) == 2)
@@ -197,8 +199,24 @@ async def test_a_cancelled_one_leaves_no_unfinished_table():
     await pool.ask(Cancel=True)
 
     assert ((await pool.restore_all())["Message"], pool.tables) == ("it was cancelled", {})
+    await asyncio.sleep(8)
+    assert (pool.users, pool.archive.objects) == ([], objects)
     free.set()
     assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+    await asyncio.sleep(8)
+    assert pool.owner not in ("", owner)
+    assert objects.items() < pool.archive.objects.items()
+
+
+@in_virtual_time
+async def test_one_whose_tables_all_fail_is_thrown_away_whole():
+    pool = await lost_pool()
+    await pool.ask(ClientToken="one")
+    for name in pool.names("/slices/"):
+        del pool.archive.objects[name]
+
+    assert (await pool.restore_all())["Message"].startswith("not restored: Ann, Bob.")
+    assert (pool.tables, pool.users) == ({}, [])
 
 
 @in_virtual_time
@@ -226,12 +244,13 @@ async def test_what_is_in_its_way_is_named_before_anything_is_made():
     pool = await lost_pool(account="999999999999")
     assert "account is 123456789012" in await pool.refusal("StatorRestoreAll")
     pool = await pool.lose(0)
-    pool.iam("CreateUser", UserName="Teller")
-    assert "its own users/teller" in await pool.refusal("StatorRestoreAll")
-    pool.iam("DeleteUser", UserName="Teller")
-    await pool.make("Bob", recovery=False)
-    assert "has tables named Bob" in await pool.refusal("StatorRestoreAll")
-    assert (list(pool.tables), pool.users) == (["Bob"], [])
+    pool.iam("CreateUser", UserName="other")
+    assert "its own users/other" in await pool.refusal("StatorRestoreAll")
+    pool.iam("DeleteUser", UserName="other")
+    await pool.make("Own", recovery=False)
+    refusal = await pool.refusal("StatorRestoreAll")
+    assert "this one has Own. Nothing was changed. Take an empty pool" in refusal
+    assert (list(pool.tables), pool.users, pool.process.backups.jobs.any()) == (["Own"], [], False)
     for body in ({"Owner": "../x"}, {"Owner": 1}, {"DryRun": True, "Cancel": True}):
         refusal = await pool.refusal("StatorRestoreAll", **body)
         assert refusal.startswith(("ValidationException", "SerializationException"))
@@ -322,9 +341,9 @@ async def test_another_region_is_refused_only_if_a_deny_would_lapse_there():
 
 
 @in_virtual_time
-async def test_records_are_back_before_the_first_one():
+async def test_records_are_back_just_before_the_first_table_serves():
     def restore(_):
-        tables_then.append(list(pool.tables))
+        tables_then.append({name: it.is_served for name, it in pool.tables.items()})
 
     old, tables_then = await ArchivedPool().make("Ann"), []
     kind = ArchivedRecords(lambda: {"one": {}}, restore, lambda _: {})
@@ -333,29 +352,33 @@ async def test_records_are_back_before_the_first_one():
     pool.kinds["objects"] = kind
 
     assert (await pool.restore_all())["Status"] == "COMPLETED"
-    assert tables_then == [[]]
+    assert tables_then == [{"Ann": False}]
 
 
 @in_virtual_time
-async def test_no_table_is_made_if_the_account_cannot_be_restored():
-    pool = await lost_pool()
+async def test_no_table_serves_if_the_records_cannot_be_restored():
+    pool, obstacles = await lost_pool(), []
+    pool.kinds["teams"] = ArchivedRecords(dict, print, dict, lambda _: next(iter(obstacles), None))
     await pool.ask(ClientToken="one")
-    pool.iam("CreateUser", UserName="Teller")
+    obstacles.append("a team has come")
 
-    assert "its own users/teller" in (await pool.restore_all())["Message"]
-    assert pool.tables == {}
-    pool.iam("DeleteUser", UserName="Teller")
+    assert (await pool.restore_all())["Message"] == "a team has come"
+    assert (pool.tables, pool.users) == ({}, [])
+    obstacles.clear()
     assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
 
 
 @in_virtual_time
 async def test_after_a_quorum_recovery_it_begins_no_further_table_unless_it_is_asked_again():
+    def only_one_table(_):
+        return pool_restores.ACTIVATING_MAX if pool.process.backups.jobs.of(RESTORE) else 0
+
     pool = await lost_pool()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(pool_restores, "ACTIVATING_MAX", 0)
+        patch.setattr(pool_restores.PoolRestores, "_activating", only_one_table)
         await pool.ask(ClientToken="one")
         await asyncio.sleep(1)
-        assert (pool.users, pool.tables) == (["teller"], {})
+        assert (pool.users, list(pool.tables)) == (["teller"], ["Ann"])
         pool.iam("DeleteUser", UserName="teller")
         pool.archive.before = lambda *_: asyncio.Event().wait()
         await pool.restart()
@@ -370,19 +393,23 @@ async def test_after_a_quorum_recovery_it_begins_no_further_table_unless_it_is_a
 
 @in_virtual_time
 async def test_a_record_adopts_the_table_of_a_later_try_and_never_a_namesake():
-    old, adopted = await ArchivedPool().make("Ann"), []
-    kind = ArchivedRecords(lambda: {"Ann": {}}, adopted.extend, lambda _: {}, adopts_tables=True)
+    old, adopted = await ArchivedPool().make("Ann", "Bob"), []
+    kind = ArchivedRecords(lambda: {"Bob": {}}, adopted.extend, lambda _: {}, adopts_tables=True)
     old.kinds["letters"] = kind
     pool = await old.lose()
     pool.kinds["letters"] = kind
-    pool.archive.before = lambda *_: asyncio.sleep(0.01)
     await pool.ask(ClientToken="one")
-    await pool.process.create(table_body("Ann"))
-    assert ((await pool.restore_all())["Status"], adopted) == ("FAILED", [])
+    [name] = old.names(f"{old.tables['Bob'].archive_timeline}/slices/")
+    content = pool.archive.objects.pop(name)
+    assert (await pool.restore_all())["Status"] == "FAILED"
+    pool.archive.objects[name] = content
+    adopted.clear()
+    await pool.process.create(table_body("Bob"))
+    assert ((await pool.restore_all("two"))["Status"], adopted) == ("FAILED", [])
 
-    await pool.call("DeleteTable", TableName="Ann")
-    await pool.until(lambda: not pool.tables)
-    assert ((await pool.restore_all("two"))["Status"], adopted) == ("COMPLETED", ["Ann"])
+    await pool.call("DeleteTable", TableName="Bob")
+    await pool.until(lambda: "Bob" not in pool.tables)
+    assert ((await pool.restore_all("three"))["Status"], adopted) == ("COMPLETED", ["Bob"])
 
 
 async def cancelled_after_ann(*, then):

@@ -13,9 +13,9 @@ from support.backups.archived_pool import ArchivedPool, in_virtual_time
 
 @in_virtual_time
 async def test_of_several_pools_with_tables_none_is_guessed():
-    first = await ArchivedPool().make("Ann")
-    await asyncio.sleep(8)
+    first = ArchivedPool()
     assert "no other pool than this one" in await first.refusal("StatorRestoreAll")
+    await first.make("Ann")
     without_tables = await first.lose()
     without_tables.iam("CreateUser", UserName="teller")
     second = await without_tables.lose()
