@@ -8,10 +8,10 @@ nodes, that node accepts one. See docs/design/birth.md.
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from xxhash import xxh3_64_hexdigest
@@ -34,9 +34,15 @@ class Birth:
             raise ValueError("a birth names some nodes, each of them once")
 
 
-def new_incarnation(now: float, random_hex: str) -> str:
-    """Return a fresh incarnation. `now` is in epoch seconds; `random_hex` has 16 digits or more."""
+def new_incarnation(now: float, random_hex: str, predecessor: str = "") -> str:
+    """Return a fresh incarnation. `now` is in epoch seconds; `random_hex` has 16 digits or more.
+
+    It is greater than its predecessor, whatever the clocks said.
+    """
     moment = datetime.fromtimestamp(now, UTC)
+    with suppress(ValueError, OverflowError):  # There is none, or it is of a migrated pool.
+        born = datetime.strptime(predecessor.partition("-")[0], "%Y%m%dT%H%M%S.%f%z")
+        moment = max(moment, born + timedelta(milliseconds=1))
     return f"{moment:%Y%m%dT%H%M%S}.{moment.microsecond // 1000:03}Z-{random_hex[-16:]}"
 
 
@@ -46,10 +52,8 @@ def incarnation_of_migrated(cluster_id: str) -> str:
 
 
 def first_nodes(zones: Mapping[str, str]) -> tuple[str, ...]:
-    """Choose up to three of these nodes, in as many zones as possible."""
-    taken: Counter[str] = Counter()
-    ranks = {}
+    """Choose a node in each of three zones. `zones` has the zone of each node."""
+    first_of_zone: dict[str, str] = {}
     for node_id in sorted(zones):
-        ranks[node_id] = taken[zones[node_id]]
-        taken[zones[node_id]] += 1
-    return tuple(sorted(ranks, key=ranks.__getitem__)[:REPLICAS])
+        first_of_zone.setdefault(zones[node_id], node_id)
+    return tuple(first_of_zone.values())[:REPLICAS]

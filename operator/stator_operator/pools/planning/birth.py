@@ -86,7 +86,8 @@ def _plan_unborn(
     elif recorded is None:
         # The nodes' ids are random, so the incarnation is too.
         chance = digest({"pool": pool.uid, "nodes": unborn.first_nodes}).hex()
-        _write(_Record(new_incarnation(now, chance), unborn.first_nodes).text, observed, draft)
+        name = new_incarnation(now, chance, pool.annotations.get(DISCARD_ANNOTATION, ""))
+        _write(_Record(name, unborn.first_nodes).text, observed, draft)
         draft.wait(Reason.BIRTH_WAITS, "the pool's birth is being recorded on its claims")
     elif not recorded.node_ids or not unborn.pods.keys() >= set(recorded.node_ids):
         text = (

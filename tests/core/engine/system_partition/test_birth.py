@@ -22,6 +22,12 @@ def test_a_later_birth_has_the_greater_incarnation_and_a_migrated_pool_the_least
     assert incarnation_of_migrated("cluster") < names[0] < names[1]
 
 
+def test_a_birth_is_later_than_its_predecessor_under_any_clock():
+    assert new_incarnation(9.5, "0" * 16, NAME) == "20270115T080000.251Z-0000000000000000"
+    for other in (incarnation_of_migrated("cluster"), "a typo", new_incarnation(9.0, "f" * 16)):
+        assert new_incarnation(9.5, "0" * 16, other) == new_incarnation(9.5, "0" * 16)
+
+
 @pytest.mark.parametrize(
     "name, nodes", [("", "abc"), (NAME + "0", "abc"), (NAME, ""), (NAME, "aab")]
 )
@@ -30,6 +36,5 @@ def test_a_birth_needs_an_incarnation_and_distinct_nodes(name, nodes):
         Birth(name, tuple(nodes))
 
 
-def test_the_first_nodes_lie_in_as_many_zones_as_there_are():
+def test_the_first_nodes_lie_in_different_zones():
     assert first_nodes({"d": "z3", "a": "z1", "b": "z1", "c": "z2"}) == ("a", "c", "d")
-    assert first_nodes({"a": "z1", "b": "z1", "c": "z1", "d": "z2"}) == ("a", "d", "b")

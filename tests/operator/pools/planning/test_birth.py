@@ -183,6 +183,17 @@ def test_empty_volumes_get_a_second_birth_only_when_a_person_discards_the_first(
     story(tell)
 
 
+def test_a_birth_is_later_than_the_discarded_one_though_that_was_dated_ahead():
+    ahead = "29990101T000000.000Z-0123456789abcdef"
+
+    async def tell(operators, server, supervisors):
+        do_as_told(server, f"annotating the pool {DISCARD_ANNOTATION}={ahead}")
+        await operators.until_rest()
+        assert supervisors.births[0] > ahead
+
+    story(tell)
+
+
 def test_supervisors_that_remember_a_discarded_incarnation_start_again():
     async def tell(operators, server, supervisors):
         await operators.until_rest()
