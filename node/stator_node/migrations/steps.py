@@ -32,4 +32,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "first checks": "stator_node.migrations.feature_records:first_checks",
     "jobs": "stator_node.migrations.feature_records:jobs",
     "table specs": "stator_node.migrations.table_specs:changes",
+    "objects' triggers": "stator_node.migrations.object_triggers:changes",
 }

@@ -19,7 +19,7 @@ from stator_operator.pools.planning.missing_objects import missing_conditions
 from stator_operator.triggers.plan import request
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
-from support.triggers.triggering import AWAY, Function, Triggering, poisoned
+from support.triggers.triggering import Function, Triggering, poisoned
 
 OWNER = f"{NAMESPACE}/one"
 STREAM = {"streamEnabled": True, "streamViewType": "NEW_AND_OLD_IMAGES"}
@@ -215,7 +215,7 @@ async def test_nothing_is_written_at_rest_or_while_all_goes_well_and_little_whil
 
 @pytest.mark.long
 @in_a_shop
-async def test_a_new_stream_or_table_gets_a_new_mapping_and_so_does_a_pool_that_lost_it(shop):
+async def test_only_a_new_table_gets_a_new_mapping_and_so_does_a_pool_that_lost_it(shop):
     await shop.put_table()
     shop.apply()
     uuids = [(await shop.says("Active"))["uuid"]]
@@ -228,17 +228,10 @@ async def test_a_new_stream_or_table_gets_a_new_mapping_and_so_does_a_pool_that_
     await shop.says("Suspended")
     await shop.write(1)
     await shop.put_table(streamSpecification={"streamEnabled": False})
-    await shop.says("NoStream")
-    await shop.put_table()
     await shop.write(2)
-    await asyncio.sleep(6)
-    assert (await shop.says("Suspended"))["uuid"] == uuids[0]
-    shop.function.handler = lambda _: AWAY
+    await shop.put_table()
     shop.apply()
-    for _ in range(2):
-        assert (await shop.look())["status"]["uuid"] == uuids[0]
-    shop.function.handler = lambda _: None
-    await gets_another()
+    assert (await shop.says("Active"))["uuid"] == uuids[0]
     await shop.music.has_taken(1, 2)
 
     await shop.kept.api.delete("Table", NAMESPACE, "music", shop.kept.object()["metadata"]["uid"])

@@ -120,7 +120,7 @@ class Judge:
                 and is_done(found)
                 and found.get("status", {}).get("uuid") in wish.former_uuids
             ):
-                yield f"{wish} has not gone on to its new stream"
+                yield f"{wish} has not gone on to its new table"
             elif found and is_done(found):
                 self._check_result(wish, found)
             elif not people.is_intruder(wish):

@@ -75,6 +75,11 @@ FIXES = {
         ("operator_api/table_specs.py", 'elif present.shown_status == "DELETING":', "else:"),
         ("operator_api/table_specs.py", "if is_late and ", "if False and "),
     ),
+    "trigger-misses-changes-between-streams": _fix(
+        "skipped",
+        ("no own storage", ">change_stream_under_trigger"),
+        ("tables/table.py", "return is_followed and ", "return False and "),
+    ),
 }
 
 if __name__ == "__main__":

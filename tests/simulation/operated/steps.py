@@ -10,7 +10,7 @@ from fake_api import copied
 from model import objects
 from model.served_cluster import CLAIM, has_failed
 from simulation.operated import manifests
-from simulation.operated.judge import SETTLE_SECONDS, require
+from simulation.operated.judge import SETTLE_SECONDS, is_done, require
 from simulation.operated.manifests import HELD, HOME, OF_A_TABLE, TEAMS, manifest
 from simulation.operated.people import Data
 from simulation.product.client import Failed
@@ -24,7 +24,7 @@ from stator_operator.resources.custom_resource import API_VERSION
 POLICIES = ("Retain", "Delete")
 DELAYS = (0, 0, 0.3, 1, 3)
 LONG_DELAY = 12  # Each of the operator's periodic cleanups runs in this time.
-BUSY_SECONDS = 0.02
+BUSY_SECONDS = 0.1
 KINDS = {}
 
 
@@ -96,13 +96,17 @@ async def _join_regions(run, chance):
 async def write_items(run):
     for name, data in run.people.tables.items():
         if data.table_id:
-            data.sent.add(item := f"item{next(run.numbers)}")
-            with contextlib.suppress(Failed):
-                await run.ask("PutItem", data.pool, TableName=name, Item={"id": {"S": item}})
-                data.items.add(item)
-                for trigger in run.people.of("Trigger"):
-                    if trigger.table_name == name and trigger.result:
-                        trigger.items.add(item)
+            await _write_item(run, name, data)
+
+
+async def _write_item(run, name, data):
+    data.sent.add(item := f"item{next(run.numbers)}")
+    with contextlib.suppress(Failed):
+        await run.ask("PutItem", data.pool, TableName=name, Item={"id": {"S": item}})
+        data.items.add(item)
+        for trigger in run.people.of("Trigger"):
+            if trigger.table_name == name and trigger.result:
+                trigger.items.add(item)
 
 
 async def _pause(run, seconds):
@@ -303,34 +307,21 @@ async def recreate_under_trigger(run, chance):
 
 @step(0.7)
 async def change_stream_under_trigger(run, chance):
-    """A busy table gets a new stream, and its Trigger to a bucket must go on to that."""
+    """A busy table gets a new stream, and its Trigger to a bucket misses nothing meanwhile."""
     people, table = run.people, await _lone_table(run, chance, (HOME,))
     spec = {"tableName": table.table_name, "target": manifests.LAKE}
-    trigger = _create(run, manifest("Trigger", HOME, _name(run, "Trigger"), **spec))
+    _create(run, manifest("Trigger", HOME, _name(run, "Trigger"), **spec))
     await run.judge.settle()
     await write_items(run)
-    writer = asyncio.create_task(_keep_busy(run, table.table_name))
     streams = manifests.STREAM, manifests.STREAM | {"streamViewType": "NEW_IMAGE"}
     other = next(each for each in streams if each != table.spec["streamSpecification"])
     people.edit(table, streamSpecification=other)
-    trigger.former_uuids.append(trigger.result)
-    trigger.result = ""
-    try:
-        await run.judge.settle()
-    finally:
-        writer.cancel()
-    run.snapshots.clear()  # In those, the Table and the Trigger have the former stream.
-
-
-async def _keep_busy(run, name):
-    """Change one item more often than a bucket's changes are measured."""
-    data = run.people.tables[name]
-    data.sent.add("busy")
-    while True:
-        item = {"id": {"S": "busy"}, "n": {"N": str(next(run.numbers))}}
-        with contextlib.suppress(Failed):
-            await run.ask("PutItem", data.pool, TableName=name, Item=item)
+    until = run.now + SETTLE_SECONDS
+    while not is_done(people.found(table)) and run.now < until:
+        await _write_item(run, table.table_name, people.tables[table.table_name])
         await asyncio.sleep(BUSY_SECONDS)
+    await run.judge.settle()
+    run.snapshots.clear()  # In those, the Table has the former stream.
 
 
 @step(2)

@@ -219,7 +219,7 @@ class Triggering:
     async def has_taken(self, *numbers):
         await self.until(lambda: len(self.function.taken) >= len(numbers))
         await asyncio.sleep(0.3)
-        assert self.function.numbers == [*numbers]
+        assert self.function.numbers == [*numbers], self.function.numbers
 
 
 def in_one_process(story):

@@ -84,9 +84,9 @@ class Split(NamedTuple):
     stamp: int
 
 
-def split_ahead(shards: Shards, label: str | None, partition_id: int, cursor: int) -> Split | None:
-    """Return the split that began this partition's part of a stream, until `cursor` passes it."""
-    first = next((each for each in shards if each.label == label), None)
+def split_ahead(shards: Shards, partition_id: int, cursor: int) -> Split | None:
+    """Return the split that began a consumer's shards here, until `cursor` passes it."""
+    first = shards[0] if shards else None
     if first is None or first.parent_id is None or cursor > first.start:
         return None
     parent_id = partition_of(first.parent_id)
@@ -94,12 +94,16 @@ def split_ahead(shards: Shards, label: str | None, partition_id: int, cursor: in
 
 
 def streams_awaiting_items(table: Table, cursors: Iterable[FeedCursor]) -> set[str | None]:
-    """Return the labels of the streams whose triggers have existing items left to send."""
+    """Return the labels of the streams whose triggers have existing items left to send.
+
+    A trigger that follows the feed does not count, because it always has an open shard.
+    """
     filling = [each.name for each in cursors if each.filled is not None]
     return {
         trigger.stream_label
         for trigger in table.triggers
-        if any(name.startswith(trigger.consumer_prefix) for name in filling)
+        if not trigger.follows_feed
+        and any(name.startswith(trigger.consumer_prefix) for name in filling)
     }
 
 

@@ -29,7 +29,7 @@ def is_roll_due(shards: Shards, now_milliseconds: int) -> bool:
     """
     present = stream_shards.open_shard(shards)
     if present is not None and present.start == 0:
-        began = int(moment_of(present.label) * 1000)
+        began = int(moment_of(present.stream_label) * 1000)
         return now_milliseconds - began >= SHARD_ROLL_SECONDS * 1000
     return stream_shards.is_due(shards, stamp_at(now_milliseconds))
 

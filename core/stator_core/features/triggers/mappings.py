@@ -91,16 +91,17 @@ def updated(trigger: Trigger, body: Json, now: float, *, is_strict: bool = False
 
 def restored(trigger: Trigger, table: Table, now: float) -> Trigger:
     """Return a lost pool's trigger for the restored `table`: disabled, at its stream's start."""
-    moved = at_start_of_stream(trigger, table, table.latest_stream_label or "", trigger.uuid, now)
-    moved = replace(moved, feed=replace(moved.feed, has_items=False), is_enabled=False)
+    start = horizon_at(int(now * 1000))
+    feed = TableTrigger(trigger.uuid, table.latest_stream_label or "", start, trigger.feed.groups)
+    moved = replace(trigger, feed=feed, table_id=table.table_id, modified=now, ended=None)
+    moved = replace(with_latest_stream(moved, table), is_enabled=False)
     return _showing(moved, {"StartingPosition": "TRIM_HORIZON", "StartingPositionTimestamp": None})
 
 
-def at_start_of_stream(old: Trigger, table: Table, label: str, uuid: str, now: float) -> Trigger:
-    """Return a mapping with the settings of `old`, for all that this stream of the table has."""
-    feed = replace(old.feed, uuid=uuid, stream_label=label, start=horizon_at(int(now * 1000)))
-    new = replace(old, feed=feed, table_id=table.table_id, modified=now, ended=None)
-    return _showing(new, {"EventSourceArn": stream_arn(table.arn, label)})
+def with_latest_stream(trigger: Trigger, table: Table) -> Trigger:
+    """Return a trigger that is shown as a mapping of the table's latest stream."""
+    source = stream_arn(table.arn, table.latest_stream_label or "")
+    return _showing(trigger, {"EventSourceArn": source})
 
 
 def tagged(trigger: Trigger, added: Mapping[str, str], removed: Container[str] = ()) -> Trigger:

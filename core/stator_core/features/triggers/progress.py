@@ -30,7 +30,8 @@ class Progress:
     `lag_seconds` is the age of the oldest change that is not sent, and `problem` is what that waits
     for. `called_at` and `failed_at` are the times of the last call and the last failure, or 0.
     Only `last_error` has the target's own words, which may quote an item. `counts` are those
-    since the last report.
+    since the last report. `has_more` stays true until the trigger's last shard has ended, and all
+    of it is sent.
     """
 
     lag_seconds: float = 0.0
@@ -41,6 +42,7 @@ class Progress:
     sends_items: bool = False
     needs_dead_letters: bool = False
     counts: dict[str, int] = field(default_factory=dict)
+    has_more: bool = False
 
 
 def together(reports: Iterable[Progress]) -> Progress:
@@ -58,4 +60,5 @@ def together(reports: Iterable[Progress]) -> Progress:
         any(each.sends_items for each in its),
         any(each.needs_dead_letters for each in its),
         dict(counts),
+        any(each.has_more for each in its),
     )

@@ -63,19 +63,18 @@ Splicer = Callable[[Change, str], Record | None]  # with an eventID, or "" for t
 
 
 class StreamRecords:
-    """Makes the records of the stream `label`, as a partition's `shards` have it now.
+    """Makes the records of a partition's `shards`. Each names the stream of its shard.
 
     With `is_lean` the target reads neither OldImage nor SizeBytes, so records may lack them. Then
     no image is parsed, which is most of the work.
     """
 
     def __init__(
-        self, table: Table, label: str, shards: Shards, settings: Settings, *, is_lean: bool = False
+        self, table: Table, shards: Shards, settings: Settings, *, is_lean: bool = False
     ) -> None:
         self._is_lean = is_lean
-        self._shards = [each for each in reversed(shards) if each.label == label]
-        self._stream = Stream(table_of_stream(table, label), label, "", "", ())
-        self._arn = self._stream.arn
+        self._shards = shards[::-1]
+        self._streams = {shard.label: stream_of(table, shard) for shard in shards}
         self._matches = filters.matcher(settings.patterns)
         self._is_filtered = bool(settings.patterns)
         self._splicers: dict[str, Splicer] = {}  # by shard
@@ -95,7 +94,7 @@ class StreamRecords:
         assert shard is not None
         if record := self._spliced(shard, change, ""):
             return record
-        return self._record(change.stamp, shard, stream.record(self._stream, shard, change))
+        return self._record(change.stamp, shard, self._shown(shard, change))
 
     def of_item(self, key: bytes, stored: bytes, at: int | None = None) -> Record | None:
         """Return an existing item as an INSERT at the timestamp `at`, or that of its last write.
@@ -107,27 +106,38 @@ class StreamRecords:
         item, shard = item_format.read(key, stored), self._shards[0]
         stamp = item.timestamp if at is None else at
         change = Change(stamp, ChangeFlag.EXISTS, key, b"", item.payload)
-        event_id = xxh3_128_hexdigest(b"%b %d %b" % (self._arn.encode(), item.timestamp, key))
+        arn = self._streams[shard.label].arn.encode()
+        event_id = xxh3_128_hexdigest(b"%b %d %b" % (arn, item.timestamp, key))
         if record := self._spliced(shard, change, event_id):
             return Record(NO_STAMP, *record[1:])
-        shown = stream.record(self._stream, shard, change) | {"eventID": event_id}
+        shown = self._shown(shard, change) | {"eventID": event_id}
         return self._record(NO_STAMP, shard, shown)
+
+    def _shown(self, shard: Shard, change: Change) -> Json:
+        return stream.record(self._streams[shard.label], shard, change)
 
     def _spliced(self, shard: Shard, change: Change, event_id: str) -> Record | None:
         if self._is_filtered:
             return None
         if shard.shard_id not in self._splicers:
-            self._splicers[shard.shard_id] = _splicer(self._stream, shard, is_lean=self._is_lean)
+            of = self._streams[shard.label]
+            self._splicers[shard.shard_id] = _splicer(of, shard, is_lean=self._is_lean)
         return self._splicers[shard.shard_id](change, event_id)
 
     def _record(self, stamp: int, shard: Shard, shown: Json) -> Record | None:
         if "userIdentity" in shown:
             shown["userIdentity"] = SERVICE_IDENTITY
-        shown["eventSourceARN"] = self._arn
+        shown["eventSourceARN"] = self._streams[shard.label].arn
         if not self._matches(shown):
             return None
         number = shown["dynamodb"]["SequenceNumber"]
         return Record(stamp, shard.shard_id, number, shown["eventID"], orjson.dumps(shown))
+
+
+def stream_of(table: Table, shard: Shard) -> Stream:
+    """Return the stream that a shard's records name."""
+    label = shard.stream_label
+    return Stream(table_of_stream(table, label), label, "", "", ())
 
 
 def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:

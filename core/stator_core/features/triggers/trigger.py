@@ -62,7 +62,7 @@ class Trigger(Record):
 
     `function` is a name, or for Kinesis a stream's ARN. `shown` has members of the request that the
     API shows again. `owner` names the `Trigger` object that made it, if any. `ended` is when its
-    stream was found disabled, or its table gone.
+    table was found gone, or its stream disabled unless it follows the feed.
     """
 
     feed: TableTrigger
@@ -79,6 +79,7 @@ class Trigger(Record):
     tags: dict[str, str] = field(default_factory=dict)
     limit: int | None = None  # its object's MaximumConcurrency
     place: str = ""  # the `Target.place` that gets its object's existing items
+    number: int = 0  # its place among its object's triggers: see `objects.py`
 
     @property
     def uuid(self) -> str:

@@ -127,7 +127,7 @@ def streams_of(
         by_label[current] = []
         view_types[current] = table.stream_view
     for shard in shards:
-        if shard.end is None or shard.end > horizon:
+        if shard.until > horizon and not shard.is_gap:
             by_label.setdefault(shard.label, []).append(shard)
             view_types.setdefault(shard.label, shard.view_type)
     return [

@@ -10,6 +10,9 @@ Invariants: a partition has at most one open shard; the shards of one partition 
 child begins at the timestamp at which its parent ended, so each key's records are in order along
 one line of descent.
 
+While a table has no stream, a trigger that follows its feed gets *gap shards*. They split, roll and
+end as the others do, but belong to no stream, so no reader is shown them.
+
 Flink and the adapter of the Kinesis Client Library read a shard's creation time from its id. So a
 new stream has *dated* ids. One that is stored with plain ids keeps that form for its whole life,
 because every replica computes the ids itself, and DescribeStream pages by their order.
@@ -32,7 +35,7 @@ from typing import Any, Final
 from stator_core.clock import counter_of, milliseconds_of, stamp_at
 from stator_core.limits import SHARD_ROLL_SECONDS
 from stator_core.model.tables.description import moment_of
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import GAP, Table
 
 # How far apart timestamps (`clock.py`) of that many seconds are.
 ROLL_STAMPS: Final = stamp_at(SHARD_ROLL_SECONDS * 1000)
@@ -61,6 +64,15 @@ class Shard:
     @property
     def is_open(self) -> bool:
         return self.end is None
+
+    @property
+    def is_gap(self) -> bool:
+        return self.label.endswith(GAP)
+
+    @property
+    def stream_label(self) -> str:
+        """The label of its stream, or of the stream that its gap follows."""
+        return self.label.removesuffix(GAP)
 
     @property
     def until(self) -> int:
@@ -119,11 +131,14 @@ def _parts_of(identifier: str) -> re.Match[str]:
 
 def described(shards: Shards, partition_id: int, table: Table, stamp: int) -> Shards:
     """Return the shards once the table has this description, which may begin or end a stream."""
-    present, label = open_shard(shards), table.latest_stream_label
-    if table.stream is None or table.stream_view is None or label is None:
+    present, label = open_shard(shards), _open_label(table)
+    if label is None:
         return closed(shards, stamp)
     if present is not None and present.label == label:
         return shards
+    if table.stream is None or table.stream_view is None:
+        view_type = shards[-1].view_type if shards else "NEW_AND_OLD_IMAGES"
+        return opened(shards, partition_id, label, view_type, stamp)
     is_dated = table.stream.has_dated_shard_ids
     return opened(shards, partition_id, label, table.stream_view, stamp, is_dated=is_dated)
 
@@ -133,8 +148,15 @@ def is_ending(shards: Shards, table: Table) -> bool:
     present = open_shard(shards)
     if present is None:
         return False
-    is_kept_open = table.stream_view is not None and table.latest_stream_label == present.label
-    return not is_kept_open or table.status == "DELETING"
+    return _open_label(table) != present.label or table.status == "DELETING"
+
+
+def _open_label(table: Table) -> str | None:
+    """Return the label of the shards that take the table's changes now, if any do."""
+    label = table.latest_stream_label
+    if label is not None and table.has_gap_shards:
+        return label + GAP
+    return None if table.stream_view is None else label
 
 
 def opened(

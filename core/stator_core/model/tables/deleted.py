@@ -69,6 +69,7 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
     assert kept.status == DELETED
     assert kept.is_kept
     assert kept.deletion is not None
+    last_label = kept.latest_stream_label or ""
     return kept.changed(
         name=name,
         table_id=table_id,
@@ -79,6 +80,7 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         if kept.stream
         else kept.latest_stream_label,
         time_to_live=None,
+        triggers=tuple(trigger.ended_with(last_label) for trigger in kept.triggers),
         # It gets no more items, but its partitions may have to fill its indexes before it serves.
         fill=Fill(is_done=True) if kept.deletion.is_unfinished else None,
         parted=PARTED_BY_LEAVING if kept.deletion.was_replica else kept.parted,

@@ -26,6 +26,8 @@ DistanceFunction = Literal["COSINE", "DOT_PRODUCT", "EUCLIDEAN"]
 ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
 DESCRIPTOR_VERSION: Final = 2
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
+GAP: Final = "+"  # follows a stream's label in the shards between it and the next stream
+AFTER_ALL_LABELS: Final = "~"
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,8 +181,9 @@ class ResourcePolicy(Record):
 
 @dataclass(frozen=True, slots=True)
 class TableTrigger(Record):
-    """What partitions know of a trigger. Without a `stream_label` it follows the feed itself.
+    """What partitions know of a trigger. Without a `stream_label` it gets all changes, for Kinesis.
 
+    Any other gets the shards of `stream_label`, and with a `last_label` all shards between the two.
     It begins after the timestamp `start`, or where a partition hears of it if that is earlier. With
     `has_items` it gets the items that exist too. Each of its `groups` has a cursor.
     """
@@ -190,6 +193,21 @@ class TableTrigger(Record):
     start: int
     groups: int = 1
     has_items: bool = False
+    last_label: str | None = None
+
+    @property
+    def follows_feed(self) -> bool:
+        """Whether it goes on until its table is deleted, whatever becomes of the streams."""
+        return self.last_label == AFTER_ALL_LABELS
+
+    def takes(self, label: str) -> bool:
+        """Return whether it gets the shards of this label."""
+        first = self.stream_label
+        return first is not None and first <= label <= (self.last_label or first)
+
+    def ended_with(self, label: str) -> TableTrigger:
+        """Return a copy that gets nothing of the streams after this one."""
+        return replace(self, last_label=label + GAP) if self.follows_feed else self
 
     @property
     def consumer_prefix(self) -> str:
@@ -310,7 +328,8 @@ class Table(Record):
         has_entries = self.indexes and not self.defers_indexes
         plain = not has_entries and self.stream_view is None and self.expires_by is None
         has_own = any(each.stream_label is None for each in self.triggers)
-        set_derived(self, "records_all", has_own or self.archive_timeline is not None)
+        is_archived = self.archive_timeline is not None
+        set_derived(self, "records_all", has_own or is_archived or self.has_gap_shards)
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
         waits = UNCONFIRMED in self.marks and self.is_served and self.replication is None
@@ -343,6 +362,12 @@ class Table(Record):
     def is_kept(self) -> bool:
         """Whether it is deleted, or being deleted, and its items stay for an undeletion."""
         return self.deletion is not None and self.deletion.kept_until is not None
+
+    @property
+    def has_gap_shards(self) -> bool:
+        """Whether its partitions keep a shard open for a trigger, although it has no stream."""
+        is_followed = any(trigger.follows_feed for trigger in self.triggers)
+        return is_followed and self.stream_view is None and self.status != "DELETED"
 
     @property
     def undeletions(self) -> int:

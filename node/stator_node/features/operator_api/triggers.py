@@ -1,11 +1,10 @@
 """The operator API's handlers for `Trigger` objects: see `requests.py`.
 
-An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its function. No flag and
-no request of a client can name a function with a slash. The mapping's UUID follows from the object
-and the stream, and with existing items from the target's place, so another place gets them again.
-With `continues`, the object has had another UID, and keeps the mapping of its name.
-Invariant: an object has at most one mapping, so its calls stay in order. The core's
-`triggers/handover.py` says when that gives way to the mapping of the next stream.
+An object's `NAMESPACE/NAME` is the owner of its triggers and the name of its function. No flag and
+no request of a client can name a function with a slash. A trigger's UUID follows from the object
+and the table, and with existing items from the target's place, so another place gets them again.
+With `continues`, the object has had another UID, and keeps the triggers of its name. The core's
+`triggers/objects.py` says which triggers an object has.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from http import HTTPStatus
 from typing import Final
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.triggers import mappings
+from stator_core.features.triggers import mappings, objects
 from stator_core.features.triggers.members import EXISTING_ITEMS
 from stator_core.features.triggers.outcomes import WITHOUT_ANSWER
 from stator_core.features.triggers.trigger import (
@@ -62,7 +61,7 @@ class OperatorTriggers:
         return {"owners": sorted(owners), "tables": tables}
 
     async def put(self, request: OperatorRequest) -> Members:
-        """Store an object's mapping and targets, and return the mapping's status.
+        """Store an object's triggers and targets, and return the status of the one that sends.
 
         Raises Refused.
         """
@@ -75,7 +74,7 @@ class OperatorTriggers:
         except ValueError as error:  # Records wait, and no longer go to an earlier target.
             flaw = str(error)
         try:
-            trigger = await self._put(_owner_of(request), members, target, on_failure)
+            await self._put(_owner_of(request), members, target, on_failure)
         except StorageFailed as error:
             raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
         except DynamoDBError as error:
@@ -84,16 +83,17 @@ class OperatorTriggers:
             raise Refused(status, "InvalidSpec" if status < 500 else error.name(), text) from None
         if flaw is not None:
             raise Refused(HTTPStatus.BAD_REQUEST, "InvalidSpec", flaw)
-        if (known := self._service.statuses.get(trigger.uuid)) is None:
+        if not (triggers := self._service.of_owner(_owner_of(request))):
             raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Deleted", "it was deleted meanwhile")
+        known = self._service.statuses[triggers[0].uuid]
         shown = ("lag_seconds", "problem", "failed_at", "sends_items")
         progress = {name: getattr(known.progress, name) for name in shown}
         # Whoever may read the object's status need not be allowed to read the items.
         progress["last_error"] = known.progress.last_error and WITHOUT_ANSWER
-        return {"uuid": trigger.uuid, "counts": dict(known.counts), **progress}
+        return {"uuid": triggers[0].uuid, "counts": dict(known.counts), **progress}
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """Delete an object's function, and its mapping unless the path ends in /targets.
+        """Delete an object's function, and its triggers unless the path ends in /targets.
 
         Raises Refused.
         """
@@ -103,66 +103,98 @@ class OperatorTriggers:
         try:
             self._functions.bind(owner, None)
             self._functions.bind(on_failure_name(owner), None)
-            if not part and (trigger := self._mapping_of(owner)) is not None:
-                self._service.keep_position(trigger.uuid)
-                await self._service.delete(trigger.uuid)
+            if not part and (uuids := [trigger.uuid for trigger in self._service.of_owner(owner)]):
+                for its_uuid in uuids:
+                    self._service.keep_position(its_uuid)
+                await self._service.delete(*uuids)
         except StorageFailed as error:
             raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
         return {}
 
     async def _put(
         self, owner: str, members: Members, target: Target | None, on_failure: Target | None
-    ) -> Trigger:
-        for kept in self._service.kept.of_owner(owner):
-            if _is_own(kept, members) and self._mapping_of(owner) is None:
-                await self._service.resume(kept)
-            self._service.kept.remove(kept.uuid)
-        if self._is_moved(owner, members, target):
-            self._created(owner, members, target)  # A wrong spec must leave the old mapping.
+    ) -> None:
+        await self._resume_kept(owner, members)
+        if any(_is_moved(each, members, target) for each in self._service.of_owner(owner)):
+            self._first(owner, members, target)  # A wrong spec must leave the old triggers.
         # First, or the records of an earlier object of this name could reach this one's target.
-        while (old := self._mapping_of(owner)) and self._is_over(old, members, target):
-            await self._service.delete(old.uuid)
-        if old is None:
-            self._bind(owner, target, on_failure)
-            new = self._created(owner, members, target)
+        while over := [it for it in self._service.of_owner(owner) if _is_over(it, members, target)]:
+            await self._service.delete(*(trigger.uuid for trigger in over))
+        if stored := self._service.of_owner(owner):
+            wanted = self._updated(stored, members, target, on_failure)
         else:
-            try:
-                new = mappings.updated(old, members["mapping"], self._clock.now())
-            except DynamoDBError:
-                # The old filter stays, so a new target must wait. The old one may be withdrawn.
-                bound = self._functions.get(owner)
-                is_same = target and bound and target.url == bound.url
-                self._bind(owner, target if is_same else None, on_failure)
-                raise
             self._bind(owner, target, on_failure)
-            uuid_of = partial(_uuid_of, members["uid"], place=old.place)
-            new = self._service.successor(new, uuid_of) or new
-        new = replace(new, limit=members.get("limit") or None)
-        if old is None or replace(new, modified=old.modified) != old:
-            replaced = old.uuid if old and old.uuid != new.uuid else None
-            await self._service.save(new, replacing=replaced)
-        self._streamed(members)  # Without a stream, the last records are still sent.
-        return new
+            wanted = [self._first(owner, members, target)]
+        wanted = [replace(trigger, limit=members.get("limit") or None) for trigger in wanted]
+        if changed := [trigger for trigger in wanted if self._differs(trigger)]:
+            await self._service.save(*changed)
+        if not objects.follows(wanted[-1], self._table(members)):
+            self._streamed(members)  # This says why. The earlier records are still sent.
+
+    async def _resume_kept(self, owner: str, members: Members) -> None:
+        kept = self._service.kept.of_owner(owner)
+        own = [trigger for trigger in kept if _is_own(trigger, members)]
+        if own and not self._service.of_owner(owner):
+            await self._service.resume(*own)
+        for trigger in kept:
+            self._service.kept.remove(trigger.uuid)
+
+    def _updated(
+        self,
+        stored: list[Trigger],
+        members: Members,
+        target: Target | None,
+        on_failure: Target | None,
+    ) -> list[Trigger]:
+        """Bind the targets, and return the triggers as the object wants them.
+
+        The last is new if another table has got the name.
+        """
+        owner, now = stored[0].owner, self._clock.now()
+        try:
+            *earlier, last = (mappings.updated(each, members["mapping"], now) for each in stored)
+        except DynamoDBError:
+            # The old filter stays, so a new target must wait. The old one may be withdrawn.
+            bound = self._functions.get(owner)
+            is_same = target and bound and target.url == bound.url
+            self._bind(owner, target if is_same else None, on_failure)
+            raise
+        self._bind(owner, target, on_failure)
+        if (table := self._catalog.visible(members["table"])) is None:
+            return [*earlier, last]
+        if objects.follows(last, table):
+            return [*earlier, mappings.with_latest_stream(last, table)]
+        uuid_of = partial(_uuid_of, members["uid"], place=last.place)
+        new = objects.following(last, table, uuid_of, now)
+        return [*earlier, last] if new is None else [*earlier, last, new]
+
+    def _differs(self, trigger: Trigger) -> bool:
+        old = self._service.triggers.get(trigger.uuid)
+        return old is None or replace(trigger, modified=old.modified) != old
 
     def _bind(self, owner: str, target: Target | None, on_failure: Target | None) -> None:
         self._functions.bind(on_failure_name(owner), on_failure)
         self._functions.bind(owner, target)
 
-    def _created(self, owner: str, members: Members, target: Target | None) -> Trigger:
+    def _first(self, owner: str, members: Members, target: Target | None) -> Trigger:
         table = self._streamed(members)
         label = table.latest_stream_label or ""
         named = {"EventSourceArn": stream_arn(table.arn, label), "FunctionName": "function"}
         place = target.place if target and _has_items(members) else ""
         its_uuid, now = _uuid_of(members["uid"], table.table_id, label, place), self._clock.now()
         new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
-        return replace(new, place=place, function=owner, owner=owner)
+        return objects.first(new, owner, place)
 
-    def _streamed(self, members: Members) -> Table:
+    def _table(self, members: Members) -> Table:
         name = members["table"]
         table = self._catalog.visible(name)
         if table is None or table.status == "DELETING":
             text = f"its pool has no table {name}: see `kubectl get tables`"
             raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
+        return table
+
+    def _streamed(self, members: Members) -> Table:
+        name, table = members["table"], self._table(members)
         if table.stream_view is None:
             text = f"table {name} has no stream: set the Table's spec.streamSpecification"
             raise Refused(HTTPStatus.CONFLICT, "NoStream", text)
@@ -171,19 +203,6 @@ class OperatorTriggers:
             raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
         return table
 
-    def _mapping_of(self, owner: str) -> Trigger | None:
-        return next((it for it in self._service.triggers.values() if it.owner == owner), None)
-
-    def _is_moved(self, owner: str, members: Members, target: Target | None) -> bool:
-        """Return whether this object's existing items must be sent to another place."""
-        if (old := self._mapping_of(owner)) is None or target is None or not old.feed.has_items:
-            return False
-        return old.place != target.place and _is_own(old, members)
-
-    def _is_over(self, trigger: Trigger, members: Members, target: Target | None) -> bool:
-        """Return whether a mapping should be deleted, so that a new one can take its place."""
-        return self._is_moved(trigger.owner, members, target) or not _is_own(trigger, members)
-
 
 def _owner_of(request: OperatorRequest) -> str:
     return "/".join(request.path[1:3])
@@ -191,6 +210,18 @@ def _owner_of(request: OperatorRequest) -> str:
 
 def _has_items(members: Members) -> bool:
     return bool(members["mapping"].get("StartingPosition") == EXISTING_ITEMS)
+
+
+def _is_moved(trigger: Trigger, members: Members, target: Target | None) -> bool:
+    """Return whether this object's existing items must be sent to another place."""
+    if target is None or not trigger.feed.has_items:
+        return False
+    return trigger.place != target.place and _is_own(trigger, members)
+
+
+def _is_over(trigger: Trigger, members: Members, target: Target | None) -> bool:
+    """Return whether a trigger should be deleted, so that a new one can take its place."""
+    return _is_moved(trigger, members, target) or not _is_own(trigger, members)
 
 
 def _is_own(trigger: Trigger, members: Members) -> bool:

@@ -12,7 +12,6 @@ from xxhash import xxh3_128_hexdigest
 from stator_core import records
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import Definition
-from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import cover_all_hashes
@@ -43,9 +42,6 @@ class Leaders(Protocol):
     def have_reported(self, table: Table) -> bool:
         """Return whether the last reports included every partition of the table."""
 
-    def shards_of(self, table: Table) -> list[Shard]:
-        """Return the shards that the table's partitions have, also those of disabled streams."""
-
     async def tell(self, definitions: Sequence[Definition]) -> Reports: ...
 
 
@@ -65,10 +61,6 @@ class LocalLeaders:
 
     def have_reported(self, table: Table) -> bool:
         return True
-
-    def shards_of(self, table: Table) -> list[Shard]:
-        own = (it for it in self._partitions.sources() if it.table().identifier == table.identifier)
-        return [shard for each in own for shard in each.shards()]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         self._deliverers.define(definitions)
@@ -100,9 +92,6 @@ class ClusterLeaders:
             for leader in self._view.leaders_of(table.identifier)
             if leader.descriptor.partition_id in self._reported.get(leader.node_id, ())
         )
-
-    def shards_of(self, table: Table) -> list[Shard]:
-        return [shard for each in self._view.feeds_of(table.identifier) for shard in each.shards]
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         told = [records.to_json(definition) for definition in definitions]

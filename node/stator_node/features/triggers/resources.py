@@ -52,7 +52,8 @@ class TriggerResources:
     def _stream(self, uuid: str) -> Iterator[Resource]:
         for it in filter(mappings.is_mapping, self._named(uuid)):
             table = self._service.last_table_of(it)
-            policy = None if table is None else policy_in_force(table, it.feed.stream_label)
+            label = mappings.source_of(it.shown).stream_label
+            policy = None if table is None else policy_in_force(table, label)
             yield Resource(mappings.source_arn(it), (), policy)
 
     def _items(self, uuid: str) -> Iterator[Resource]:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter, defaultdict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -20,7 +20,7 @@ from typing import Final
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, LimitExceededException
-from stator_core.features.triggers import handover, mappings, members, progress
+from stator_core.features.triggers import mappings, members, objects, progress
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import (
     TRIGGERS_OF_A_TABLE_MAX,
@@ -55,6 +55,7 @@ ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
 INCOMPLETE_SECONDS: Final = 5.0  # An election takes less, and is no problem.
 INCOMPLETE: Final = "A partition of the table has no leader that answers, so its lag is not known"
 KEY_DISABLED: Final = "KMS key disabled error: nothing is sent until the table's key is available"
+BEHIND_EARLIER: Final = "An earlier trigger of its object has older changes left to send"
 LOSSES: Final = {
     progress.MISSED: "have left the stream undelivered",
     progress.DROPPED: "were dropped: its table of dead letters is full",
@@ -108,28 +109,30 @@ class TriggerService:
         self._not_made: dict[str, str] = {}  # why not
         role.before_undeletion.append(self._before_undeletion)
 
-    async def save(self, trigger: Trigger, *, replacing: str | None = None) -> None:
-        """Store a new or changed trigger, and wait up to `SETTLE_SECONDS` until it is in force.
+    async def save(self, *triggers: Trigger) -> None:
+        """Store new or changed triggers, and wait up to `SETTLE_SECONDS` until they are in force.
 
-        It is on record before anything is awaited. The trigger with the UUID `replacing` is deleted
-        in the same write. Raises DynamoDBError, StorageFailed.
+        They are on record before anything is awaited. Raises DynamoDBError, StorageFailed.
         """
-        uuid = trigger.uuid
-        self._check_key(trigger)
-        if uuid not in self.triggers:
+        for trigger in triggers:
+            self._check_key(trigger)
             others = sum(each.table_id == trigger.table_id for each in self.triggers.values())
-            if others >= TRIGGERS_OF_A_TABLE_MAX and replacing is None:
+            if trigger.uuid not in self.triggers and others >= TRIGGERS_OF_A_TABLE_MAX:
                 raise LimitExceededException(f"A table has at most {others} triggers")
-        self._store(trigger, [replacing] if replacing else [])
-        self.statuses[uuid].is_settled = False
-        await self._spread(lambda: uuid not in self.statuses or self.statuses[uuid].is_settled)
+            self._store(trigger)
+            self.statuses[trigger.uuid].is_settled = False
+            self._announce()
+        await self._wait_until(lambda: all(map(self._is_in_force, triggers)))
 
-    async def delete(self, uuid: str) -> None:
-        """Delete a trigger, and wait as `save` does. Its dead letters stay until they expire."""
-        self._records.save({uuid: None})
-        del self.triggers[uuid], self.statuses[uuid]
-        change = self._changes + 1
-        await self._spread(lambda: self._told >= change)
+    async def delete(self, *uuids: str) -> None:
+        """Delete triggers, and wait as `save` does. Their dead letters stay until they expire."""
+        self._remove(*uuids)
+        change = self._announce()
+        await self._wait_until(lambda: self._told >= change)
+
+    def of_owner(self, owner: str) -> list[Trigger]:
+        """Return the triggers of a `Trigger` object, the oldest first."""
+        return objects.by_owner(self.triggers.values()).get(owner, [])
 
     def keep_position(self, uuid: str) -> None:
         """Let `resume` undo the `delete` that follows. Raises StorageFailed."""
@@ -137,11 +140,12 @@ class TriggerService:
         if self.table_of(self.triggers[uuid]) is not None:
             self.kept.add(record, uuid, self._clock.now())
 
-    async def resume(self, kept: Trigger) -> None:
-        """Bring back a deleted one whose position was kept. Raises what `save` raises."""
-        counts = self.kept.records[kept.uuid]["counts"]
-        await self.save(kept)
-        self.statuses.get(kept.uuid, Status()).counts.update(counts)
+    async def resume(self, *kept: Trigger) -> None:
+        """Bring back deleted ones whose positions were kept. Raises what `save` raises."""
+        counts = {trigger.uuid: self.kept.records[trigger.uuid]["counts"] for trigger in kept}
+        await self.save(*kept)
+        for uuid, earlier in counts.items():
+            self.statuses.get(uuid, Status()).counts.update(earlier)
 
     def definition(self, trigger: Trigger) -> Definition:
         is_mapping = mappings.is_mapping(trigger)
@@ -169,15 +173,6 @@ class TriggerService:
             return from_json(stored)
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return self.table_of(trigger) or next(deleted, None)
-
-    def successor(self, trigger: Trigger, uuid_of: Callable[[str, str], str]) -> Trigger | None:
-        """Return the mapping of the next stream, if it is time for that: see `handover.py`."""
-        if (table := self._catalog.visible(trigger.table_name)) is None:
-            return None
-        status = self.statuses[trigger.uuid]
-        reported = status.progress if status.is_settled and status.is_complete else None
-        labels = {each.label for each in self._leaders.shards_of(table)}
-        return handover.successor(trigger, reported, table, labels, uuid_of, self._clock.now())
 
     def reconcile(self, rewind: Rewind) -> None:
         """Correct the triggers after a quorum recovery.
@@ -262,18 +257,27 @@ class TriggerService:
         arn = mappings.destination_of(trigger.shown)
         return functions[name] if arn and (name := functions.bound_to(arn)) else None
 
-    def _store(self, trigger: Trigger, deleted: Sequence[str] = ()) -> None:
+    def _store(self, trigger: Trigger) -> None:
         record = self._records.get(trigger.uuid, {"counts": {}})
-        stored = trigger_json(trigger)
-        self._records.save({**dict.fromkeys(deleted), trigger.uuid: record | {"trigger": stored}})
-        for uuid in deleted:
-            del self.triggers[uuid], self.statuses[uuid]
+        self._records.save({trigger.uuid: record | {"trigger": trigger_json(trigger)}})
         self.triggers[trigger.uuid] = trigger
         self.statuses.setdefault(trigger.uuid, Status())
 
-    async def _spread(self, is_done: Callable[[], bool]) -> None:
+    def _remove(self, *uuids: str) -> None:
+        self._records.save(dict.fromkeys(uuids))
+        for uuid in uuids:
+            del self.triggers[uuid], self.statuses[uuid]
+
+    def _announce(self) -> int:
+        """Have a round begin, and return the number of the change."""
         self._changes += 1
         self.news.set()
+        return self._changes
+
+    def _is_in_force(self, trigger: Trigger) -> bool:
+        return trigger.uuid not in self.statuses or self.statuses[trigger.uuid].is_settled
+
+    async def _wait_until(self, is_done: Callable[[], bool]) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(SETTLE_SECONDS):
                 while not is_done():  # noqa: ASYNC110  # Nobody tells when the leaders have it.
@@ -282,12 +286,13 @@ class TriggerService:
     async def _round(self) -> bool:
         """Tell the leaders the definitions and gather progress. Return whether all follow them."""
         self._note_ends()
+        self._remove_finished()
         self.kept.expire(self._clock.now())
         self._describe()
         changes, triggers = self._changes, list(self.triggers.values())
-        keyless = {each.uuid for each in triggers if each.is_enabled and self._lacks_key(each)}
+        held = self._held()
         definitions = [
-            replace(each, is_enabled=False) if each.uuid in keyless else each
+            replace(each, is_enabled=False) if each.uuid in held else each
             for each in map(self.definition, triggers)
         ]
         reports, is_whole = await self._leaders.tell(definitions)
@@ -298,8 +303,8 @@ class TriggerService:
                 continue
             told = progress.together(it[trigger.uuid] for it in reports if trigger.uuid in it)
             told = self._with_silent_partitions(trigger, status, told)
-            if trigger.uuid in keyless:
-                told = replace(told, problem=KEY_DISABLED)
+            if trigger.uuid in held:
+                told = replace(told, problem=held[trigger.uuid])
             status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
             status.counts.update(told.counts)
             if is_whole and changes == self._changes and not status.is_settled:
@@ -310,6 +315,25 @@ class TriggerService:
             and changes == self._changes
             and all(it.is_settled for it in self.statuses.values())
         )
+
+    def _held(self) -> dict[str, str]:
+        """Return why enabled triggers must not send now, by UUID."""
+        enabled = [trigger for trigger in self.triggers.values() if trigger.is_enabled]
+        held = {trigger.uuid: KEY_DISABLED for trigger in enabled if self._lacks_key(trigger)}
+        for _, *later in objects.by_owner(self.triggers.values()).values():
+            held |= {trigger.uuid: BEHIND_EARLIER for trigger in later if trigger.is_enabled}
+        return held
+
+    def _remove_finished(self) -> None:
+        """Remove each object's first trigger if a later one waits, and it has no more to send."""
+        for first, *later in objects.by_owner(self.triggers.values()).values():
+            if not later or first.ended is None:
+                continue
+            status = self.statuses[first.uuid]
+            is_sent = status.is_settled and status.is_complete and not status.progress.has_more
+            if is_sent or self._clock.now() - first.ended >= STREAM_RETENTION_SECONDS:
+                self.store_counts()  # It logs the last losses.
+                self._remove(first.uuid)
 
     def _with_silent_partitions(self, trigger: Trigger, status: Status, told: Progress) -> Progress:
         """Note whether all partitions have reported. A silent one may still have a backlog."""
@@ -351,7 +375,10 @@ class TriggerService:
         for trigger in list(self.triggers.values()):
             table, label = self.table_of(trigger), trigger.feed.stream_label
             streams = table and table.stream_view and table.latest_stream_label
-            if trigger.ended is None and (table is None or label not in (None, streams)):
+            outlasts_streams = label is None or trigger.feed.follows_feed
+            if trigger.ended is None and (
+                table is None or not (outlasts_streams or label == streams)
+            ):
                 self._store(replace(trigger, ended=self._clock.now()))
             record = self._records[trigger.uuid]
             if table is None and "table" not in record and (last := self.last_table_of(trigger)):
@@ -362,11 +389,12 @@ class TriggerService:
 
         A table names its triggers until the last records of their streams are gone.
 
-        An undeleted table has a new TableId, and goes on naming those of its former streams.
+        An undeleted table has a new TableId, and goes on naming those of its former streams, as
+        the undeletion has left them.
         """
         wanted: dict[str, list[TableTrigger]] = defaultdict(list)
         inherited = {
-            feed.uuid: table.table_id
+            feed.uuid: (table.table_id, feed)
             for table in self._catalog.tables.values()
             for feed in table.triggers
             if former_of_stream(table, feed.stream_label)
@@ -374,7 +402,8 @@ class TriggerService:
         for uuid in sorted(self.triggers):
             trigger = self.triggers[uuid]
             if not self._is_past(trigger):
-                wanted[inherited.get(uuid, trigger.table_id)].append(trigger.feed)
+                table_id, feed = inherited.get(uuid, (trigger.table_id, trigger.feed))
+                wanted[table_id].append(feed)
         kept = self.kept.records.keys() - self.triggers.keys()
         for table in list(self._catalog.tables.values()):
             feeds = tuple(wanted.get(table.table_id, ()))

@@ -53,11 +53,11 @@ def test_a_fill_is_part_of_the_position():
 
 
 def test_only_the_right_half_of_a_split_waits_and_only_until_it_has_passed_it():
-    assert split_ahead(RIGHT, "label", 2, 50) == Split(1, 50)
-    assert split_ahead(RIGHT, "label", 2, 51) is None
-    assert split_ahead(RIGHT, "another", 2, 50) is None
-    assert split_ahead(LEFT, "label", 1, 0) is None
-    assert split_ahead(stream_shards.trimmed(LEFT, 50), "label", 1, 0) is None
+    assert split_ahead(RIGHT, 2, 50) == Split(1, 50)
+    assert split_ahead(RIGHT, 2, 51) is None
+    assert split_ahead((), 2, 50) is None
+    assert split_ahead(LEFT, 1, 0) is None
+    assert split_ahead(stream_shards.trimmed(LEFT, 50), 1, 0) is None
 
 
 def due(pace, now, *seconds):

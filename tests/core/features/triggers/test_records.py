@@ -22,9 +22,9 @@ EXPIRY = Change(stamp_at(5_123) + 7, FLAGS, keys.item_key(TABLE, KEY), orjson.du
 SERVICE = {"type": "Service", "principalId": "dynamodb.amazonaws.com"}
 
 
-def test_lambda_gets_an_expiry_with_small_initials_and_only_of_its_own_stream():
-    shards = Shard("a", "old", "OLD_IMAGE", None, 0, 5), Shard("b", "L", "OLD_IMAGE", None, 9)
-    records = StreamRecords(TABLE, "L", shards, Settings())
+def test_lambda_gets_an_expiry_with_small_initials_and_only_of_its_own_shards():
+    shards = Shard("a", "old", "OLD_IMAGE", None, 0, 3), Shard("b", "L", "OLD_IMAGE", None, 9)
+    records = StreamRecords(TABLE, shards, Settings())
     shown = orjson.loads(records.of_change(EXPIRY).json)
 
     assert (shown["userIdentity"], shown["eventSourceARN"]) == (SERVICE, f"{TABLE.arn}/stream/L")
@@ -36,9 +36,9 @@ def test_lambda_gets_an_expiry_with_small_initials_and_only_of_its_own_stream():
 @pytest.mark.parametrize("view", ["KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES"])
 def test_a_record_has_the_same_bytes_with_a_filter_and_without(view):
     shards = Shard("a", "L", view, None, 0, 9), Shard("b", "L", view, "a", 9)
-    plain = StreamRecords(TABLE, "L", shards, Settings())
+    plain = StreamRecords(TABLE, shards, Settings())
     matching = Settings(patterns=('{"eventSource": ["aws:dynamodb"]}',))
-    filtered = StreamRecords(TABLE, "L", shards, matching)
+    filtered = StreamRecords(TABLE, shards, matching)
     odd = {'%b "é': {"M": {"n": {"N": "-1.5"}, "s": {"SS": ["%d\n", "ü"]}}}}
     items = (
         ITEM,
@@ -76,9 +76,7 @@ def test_kinesis_gets_finer_times_and_binary_values_in_base64_twice():
 
 def test_a_lean_record_lacks_only_the_old_image_and_the_size_and_each_tells_a_removal():
     shards = (Shard("a", "L", "NEW_AND_OLD_IMAGES", None, 0),)
-    whole, lean = (
-        StreamRecords(TABLE, "L", shards, Settings(), is_lean=it) for it in (False, True)
-    )
+    whole, lean = (StreamRecords(TABLE, shards, Settings(), is_lean=it) for it in (False, True))
     image = orjson.dumps(ITEM | {"n": {"N": "1"}})
     change = EXPIRY._replace(flags=ChangeFlag.EXISTED | ChangeFlag.EXISTS, after=image)
 
@@ -93,7 +91,7 @@ def test_a_lean_record_lacks_only_the_old_image_and_the_size_and_each_tells_a_re
 def test_an_existing_item_has_the_same_bytes_with_a_filter_and_the_stamp_that_is_asked_for():
     shards, key = (Shard("a", "L", "NEW_IMAGE", None, 0),), EXPIRY.item_key
     matching = Settings(patterns=('{"eventName": ["INSERT"]}',))
-    plain, filtered = (StreamRecords(TABLE, "L", shards, it) for it in (Settings(), matching))
+    plain, filtered = (StreamRecords(TABLE, shards, it) for it in (Settings(), matching))
     stored = item_format.encode(key, orjson.dumps(ITEM), 9, timestamp=7)
 
     for at, end in ((None, "007"), (5, "005")):

@@ -18,7 +18,7 @@ from stator_core.model.tables.table import TableTrigger
 FEED = TableTrigger("u", "2027-01-15T08:00:00.000", 2**60, 2, True)
 GOLDEN_FEED = (
     '{"uuid":"u","stream_label":"2027-01-15T08:00:00.000","start":1152921504606846976,'
-    '"groups":2,"has_items":true}'
+    '"groups":2,"has_items":true,"last_label":null}'
 )
 GOLDEN = (
     f'{{"version":2,"feed":{GOLDEN_FEED},"table_name":"Music",'
@@ -27,7 +27,7 @@ GOLDEN = (
     '"record_age_seconds":-1,"bisects":false,"tumbling_window_seconds":0,'
     '"reports_failures":false,"patterns":["p"],"has_microseconds":false},'
     '"is_enabled":true,"shown":{},"owner":"","ended":null,'
-    '"qualifier":null,"tags":{},"limit":null,"place":""}'
+    '"qualifier":null,"tags":{},"limit":null,"place":"","number":0}'
 )
 
 

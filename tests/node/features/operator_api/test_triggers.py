@@ -5,22 +5,24 @@ import uuid
 
 import pytest
 
+from stator_core.features.deleted_tables import undeletion
 from stator_core.features.triggers.trigger import CONCURRENCY_MAX
 from stator_core.model.tables.table import Fill
-from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
-from stator_node.features.operator_api.triggers import OperatorTriggers
+from stator_node.features.operator_api.http_messages import Refused
 from stator_node.features.triggers.leaders import LocalLeaders
 from support.one_node import item
+from support.triggers.trigger_object import (
+    OFF,
+    SPEC,
+    TARGET,
+    WITH_ITEMS,
+    new_stream,
+    new_table,
+    put,
+    switch_stream,
+    url,
+)
 from support.triggers.triggering import AWAY, DAY, STREAM, in_a_cluster, in_one_process
-
-TARGET = {"url": "http://f", "protocol": "invoke", "timeout_seconds": 3, "headers": {}}
-SPEC = {"uid": "1", "table": "Music", "mapping": {"StartingPosition": "LATEST"}, "target": TARGET}
-WITH_ITEMS = {"StartingPosition": "EXISTING_ITEMS"}
-
-
-async def put(music, **members):
-    triggers = OperatorTriggers(music.kept, music.process.catalog, music.process.clock)
-    return await triggers.put(OperatorRequest("PUT", ("triggers", "shop", "a"), {}, SPEC | members))
 
 
 @in_one_process
@@ -80,33 +82,27 @@ async def test_an_object_with_existing_items_waits_until_its_table_is_filled(mus
 
 
 @in_one_process
-async def test_a_delete_in_a_new_stream_arrives_though_the_old_stream_was_sent_first(music):
+async def test_one_trigger_sends_all_streams_and_what_changes_between_them(music):
     await music.put(1)
-    old = await put(music, mapping=WITH_ITEMS)
+    first, old_label = await put(music, mapping=WITH_ITEMS), music.table.latest_stream_label
+    await music.map(FunctionName="f", FilterCriteria={"Filters": [{"Pattern": '{"no": [1]}'}]})
     await music.has_taken(1)
-    await new_stream(music)
+    await switch_stream(music, OFF)
+    assert (await put(music, mapping=WITH_ITEMS))["uuid"] == first["uuid"]
     await music.call("DeleteItem", TableName="Music", Key=item("a"))
-    await asyncio.sleep(60)
-
-    new = await put(music, mapping=WITH_ITEMS)
+    await music.restart(is_clean=True)
+    await switch_stream(music, STREAM)
+    await music.put(2)
     await asyncio.sleep(2)
 
-    assert [each["eventName"] for each in music.function.taken] == ["INSERT", "REMOVE"]
-    await music.restart()
-    assert [*music.service.triggers] == [new["uuid"]] != [old["uuid"]]
-
-
-async def new_stream(music):
-    for stream in ({"StreamEnabled": False}, STREAM):
-        await music.call("UpdateTable", TableName="Music", StreamSpecification=stream)
-        await music.until(lambda: music.table.status == "ACTIVE")
-        await asyncio.sleep(1)
-
-
-async def new_table(music):
-    await music.call("DeleteTable", TableName="Music")
-    await music.until(lambda: "Music" not in music.process.catalog.tables)
-    await music.make_music()
+    labels = old_label, old_label, music.table.latest_stream_label
+    taken = [(it["eventName"], it["eventSourceARN"].split("/")[-1]) for it in music.function.taken]
+    assert taken == [*zip(("INSERT", "REMOVE", "INSERT"), labels, strict=True)]
+    assert music.status.counts["Filtered"] == 0, "Lambda's mapping has ended with its stream"
+    assert (await put(music, mapping=WITH_ITEMS))["uuid"] == first["uuid"]
+    source = f"{music.table.arn}/stream/{labels[-1]}"
+    listed = await music.ask("lambda:ListEventSourceMappings", EventSourceArn=source)
+    assert [each["UUID"] for each in listed["EventSourceMappings"]] == [first["uuid"]]
 
 
 async def reconcile(music, times, **mapping):
@@ -123,7 +119,7 @@ async def sends_in_order_what_waited_through(music, *changes):
     for number, change in enumerate(changes, 1):
         await change(music)
         await music.put(number)
-    await reconcile(music, 3)
+        await reconcile(music, 1)
 
     music.function.handler = lambda _: None
     await reconcile(music, 5)
@@ -138,6 +134,11 @@ async def test_a_deleted_tables_records_are_sent_before_those_of_the_next_table(
 
 
 @in_one_process
+async def test_a_table_that_came_and_went_while_the_first_one_waited_is_sent_too(music):
+    await sends_in_order_what_waited_through(music, new_table, new_table)
+
+
+@in_one_process
 async def test_a_stream_that_began_and_ended_while_the_first_one_waited_is_sent_too(music):
     await sends_in_order_what_waited_through(music, new_stream, new_stream)
 
@@ -149,11 +150,11 @@ async def test_a_cluster_sends_a_deleted_tables_stream_and_both_of_the_next_tabl
 
 
 @in_one_process
-async def test_a_mapping_stays_until_the_last_call_of_its_tumbling_window_has_succeeded(music):
+async def test_a_trigger_stays_until_the_last_call_of_its_tumbling_window_has_succeeded(music):
     music.function.handler = lambda event: {"state": {}} if event["Records"] else AWAY
     old = await reconcile(music, 1, TumblingWindowInSeconds=900)
     await music.put(1)
-    await new_stream(music)
+    await new_table(music)
     await reconcile(music, 4, TumblingWindowInSeconds=900)
 
     music.function.handler = lambda _: None
@@ -171,55 +172,71 @@ async def test_partitions_that_do_not_report_hold_the_next_table_back_for_a_day_
         assert (await reconcile(music, 4))["uuid"] == old["uuid"]
 
         music.process.clock.ahead += DAY
+        await asyncio.sleep(2)
         assert (await put(music))["uuid"] != old["uuid"]
 
 
 @in_one_process
-async def test_a_later_stream_is_sent_though_it_was_switched_off_and_none_follows(music):
-    music.function.handler = lambda _: AWAY
-    await reconcile(music, 1)
-    await music.put(0)
-    await new_stream(music)
-    await music.put(1)
-    await music.call("UpdateTable", TableName="Music", StreamSpecification={"StreamEnabled": False})
-
-    music.function.handler = lambda _: None
-    for _ in range(6):
-        with pytest.raises(Refused, match="has no stream"):
-            await reconcile(music, 1)
-
-    await music.has_taken(0, 1)
-
-
-@in_one_process
-async def test_no_stream_is_skipped_while_the_next_tables_shards_are_not_reported(music):
+async def test_the_next_table_is_sent_from_its_first_stream_though_it_has_none_by_now(music):
     await reconcile(music, 1)
     await new_table(music)
     await music.put(1)
     await new_stream(music)
     await music.put(2)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(LocalLeaders, "shards_of", lambda *_: [])
-        await reconcile(music, 4)
+    await switch_stream(music, OFF)
 
-    await reconcile(music, 5)
+    await reconcile(music, 1)
+    await music.put(3)
 
-    await music.has_taken(1, 2)
-
-
-def url(text):
-    return {"url": text, "secrets": {}, "timeout_seconds": 5}
+    await music.has_taken(1, 2, 3)
 
 
 @in_one_process
-async def test_writes_to_the_next_stream_do_not_keep_the_mapping_of_the_last_one(music):
+async def test_an_undeleted_table_is_another_table_though_it_has_the_same_feed(music):
+    life, catalog = music.process.life, music.process.catalog
+    life.kept_seconds = lambda _: DAY
+    old = await reconcile(music, 1)
+    await music.put(1)
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in catalog.tables)
+    (kept,) = catalog.deleted.values()
+    life.save(undeletion.undeleted(kept, "Music", "another", music.process.clock.now()))
+    await music.until(lambda: music.table.status == "ACTIVE")
+    await music.put(2)
+    await asyncio.sleep(3)
+    await music.has_taken(1)
+
+    new = await reconcile(music, 2)
+
+    await music.has_taken(1, 2)
+    assert [feed.uuid for feed in music.table.triggers] == [new["uuid"]] != [old["uuid"]]
+
+
+@in_one_process
+async def test_a_next_table_without_a_stream_is_waited_for(music):
+    await reconcile(music, 1)
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+    await music.make_music(StreamSpecification=OFF)
+
+    with pytest.raises(Refused, match="has no stream"):
+        await reconcile(music, 1)
+    await switch_stream(music, STREAM)
+    await music.put(1)
+    await reconcile(music, 1)
+
+    await music.has_taken(1)
+
+
+@in_one_process
+async def test_a_deleted_tables_trigger_to_a_bucket_ends(music):
     bucket = url("s3://lake/music?seconds=1")
     old = await put(music, target=bucket)
-    await new_stream(music)
+    await music.put(1)
+    await new_table(music)
 
-    for number in range(160):  # More often than a bucket's changes are measured.
-        await music.put(number)
-        await asyncio.sleep(0.043)
+    await put(music, target=bucket)
+    await asyncio.sleep(5)
 
     assert (await put(music, target=bucket))["uuid"] != old["uuid"]
 
@@ -242,25 +259,6 @@ async def test_a_streams_last_window_ends_though_the_next_stream_has_records_alr
     await reconcile(music, 16, TumblingWindowInSeconds=900)
 
     assert music.function.batches == [[1], [2], [], [3]]
-
-
-@in_one_process
-async def test_an_item_that_changed_between_two_streams_gets_a_later_version_in_an_index(music):
-    asked = {"target": url("opensearch+http://search/music"), "mapping": WITH_ITEMS}
-    await music.put(1)
-    await put(music, **asked)
-    await music.has_taken(1)
-    await music.call("UpdateTable", TableName="Music", StreamSpecification={"StreamEnabled": False})
-    await music.until(lambda: music.table.status == "ACTIVE")
-    await music.put(2)
-    await music.call("UpdateTable", TableName="Music", StreamSpecification=STREAM)
-    await asyncio.sleep(10)
-
-    await put(music, **asked)
-
-    await music.has_taken(1, 2)
-    first, second = (int(each["dynamodb"]["SequenceNumber"]) for each in music.function.taken)
-    assert first < second
 
 
 def filtered(pattern):

@@ -7,9 +7,10 @@ import pytest
 
 from stator_core.engine.partitions.descriptor import Generation
 from stator_core.engine.quorum_recovery.plan import Action, Result, Step
+from stator_core.features.triggers import objects
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.quorum_recovery import steps
-from support.triggers.triggering import AWAY, in_a_cluster, number_of, poisoned, split
+from support.triggers.triggering import AWAY, in_a_cluster, number_of, poisoned, split, trigger_on
 
 pytestmark = pytest.mark.long
 KEYS = [str(each) for each in range(8)]
@@ -141,30 +142,25 @@ async def test_a_split_waits_until_the_existing_items_of_an_ended_stream_are_sen
 
 
 @in_a_cluster
-async def test_items_that_were_split_off_without_a_stream_come_with_the_next_one(music):
-    async def switch_stream(is_on):
-        view = {"StreamViewType": "NEW_AND_OLD_IMAGES"} if is_on else {}
-        wanted = {"StreamEnabled": is_on, **view}
-        await music.call("UpdateTable", TableName="Music", StreamSpecification=wanted)
-        await music.until(lambda: music.table.status == "ACTIVE")
-
-    async def hand_over():
-        await asyncio.sleep(8)
-        music.function.taken.clear()
-        old = music.service.triggers[music.trigger.uuid]
-        music.trigger = music.service.successor(old, lambda _, label: label)
-        await music.service.save(music.trigger, replacing=old.uuid)
-        await asyncio.sleep(5)
-        return [set(numbers) for numbers in by_item(music)]
-
-    await music.map(StartingPosition="EXISTING_ITEMS")
-    await switch_stream(False)
-    await switch_stream(True)
+async def test_an_objects_trigger_keeps_items_and_order_through_a_split_without_a_stream(music):
     await write_all(music, 1)
-    await switch_stream(False)
-    await write_all(music, 2)
+    await asyncio.sleep(1)
+    music.function.handler = lambda _: AWAY
+    now = music.process.clock.now()
+    mapping = trigger_on(music.table, "uuid", now, has_items=True, batch_size=1)
+    await music.service.save(objects.first(mapping, "f", ""))
+    off = {"StreamEnabled": False}
+    await music.call("UpdateTable", TableName="Music", StreamSpecification=off)
+    await music.until(lambda: music.table.status == "ACTIVE")
+    for pk in KEYS[1:]:
+        await music.put(2, pk=pk)
     await split(music, 1, HASH_SPACE // 2, 101)
+    for pk in KEYS[1:]:
+        await music.put(3, pk=pk)
 
-    assert all(1 in numbers for numbers in await hand_over())
-    await switch_stream(True)
-    assert await hand_over() == [{2}] * len(KEYS)
+    music.function.handler = lambda _: None
+    await asyncio.sleep(30)
+
+    untouched, *changed = by_item(music)
+    assert untouched == [1]
+    assert all(numbers == sorted(numbers) and {*numbers} >= {2, 3} for numbers in changed)

@@ -40,7 +40,6 @@ from stator_core.features.triggers.progress import (
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import ENDLESS, Definition
 from stator_core.model.feeds.stream import STAMPS, horizon_at
-from stator_core.model.tables import arn
 from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -104,7 +103,7 @@ class Deliverer(Consumer):
     def progress(self) -> Progress:
         """Report the progress. An ended stream has a lag exactly until all of it is delivered.
 
-        So its open window counts, and later changes of the table do not: `handover.py` needs that.
+        So its open window counts, and later changes of the table do not.
         """
         lag, end = 0.0, self._group.end()
         after = self._sent if end == STAMPS else self.position.delivered
@@ -116,6 +115,7 @@ class Deliverer(Consumer):
             self.problem,
             sends_items=self.position.fill_at is not None,
             needs_dead_letters=self.problem == FOR_DEAD_LETTERS,
+            has_more=self.position.delivered < end or self.position.fill_at is not None,
         )
 
     def interrupt(self) -> None:
@@ -175,8 +175,8 @@ class Deliverer(Consumer):
         return table_of_stream(self.source.table(), self._trigger.stream_label)
 
     def _awaited_parent(self) -> int | None:
-        source, label = self.source, self._trigger.stream_label
-        if (split := split_ahead(source.shards(), label, source.partition_id, self._sent)) is None:
+        source = self.source
+        if (split := split_ahead(self._group.shards(), source.partition_id, self._sent)) is None:
             return None
         cursor = self._context.cursor_of(source.table(), split.parent_id, self.name)
         return split.parent_id if cursor < split.stamp else None
@@ -287,8 +287,7 @@ class Deliverer(Consumer):
         if self._window is not None and not self._window.holds(first):
             await self._end_window(definition)
         if self._window is None and (seconds := definition.settings.tumbling_window_seconds):
-            stream = arn.stream_arn(self._table().arn, self._trigger.stream_label or "")
-            self._window = Window.of(first, seconds, stream)
+            self._window = Window.of(first, seconds, self._group.stream_arn(first))
 
     async def _end_window(self, definition: Definition) -> None:
         await self._deliver(definition, ())

@@ -9,10 +9,10 @@ from collections import Counter
 
 from stator_core.features.triggers.batches import Batch
 from stator_core.features.triggers.progress import FILTERED
-from stator_core.features.triggers.records import KinesisRecords, StreamRecords
+from stator_core.features.triggers.records import KinesisRecords, Record, StreamRecords, stream_of
 from stator_core.features.triggers.trigger import Definition, Settings
 from stator_core.model.feeds.stream import STAMPS
-from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.former import former_of_stream
@@ -85,23 +85,34 @@ class GroupReader:
                 break
         return items.following, last
 
+    def shards(self) -> Shards:
+        """Return the partition's shards that the trigger gets. An undeletion changes which."""
+        source, uuid = self._reader.source, self._trigger.uuid
+        described = (trigger for trigger in source.table().triggers if trigger.uuid == uuid)
+        trigger = next(described, self._trigger)
+        return tuple(shard for shard in source.shards() if trigger.takes(shard.label))
+
     def end(self) -> int:
-        """Return the timestamp at which the trigger's stream has ended here, or else STAMPS."""
+        """Return the timestamp at which the trigger's last shard has ended here, or else STAMPS."""
         if self._trigger.stream_label is None:
             return STAMPS
-        return max((each.end or STAMPS for each in self._shards()), default=0)
+        return max((each.end or STAMPS for each in self.shards()), default=0)
+
+    def stream_arn(self, record: Record) -> str:
+        """Return the ARN of the stream that a change's record names."""
+        source = self._reader.source
+        shard = next(shard for shard in source.shards() if shard.shard_id == record.shard_id)
+        return stream_of(source.table(), shard).arn
 
     def _before_stream(self) -> int:
-        """Return the last timestamp before the stream began in this partition.
+        """Return the last timestamp before the trigger's unbroken line of shards began here.
 
         Items are at least that recent, whatever the feed holds. Otherwise an index would keep what
-        an earlier stream has given it, instead of what was written before this one began.
+        an earlier stream has given it, instead of what was written while there was none.
         """
-        return min((each.start for each in self._shards()), default=0) - 1
-
-    def _shards(self) -> list[Shard]:
-        label = self._trigger.stream_label
-        return [each for each in self._reader.source.shards() if each.label == label]
+        shards = self.shards()
+        ends = {shard.end for shard in shards}
+        return max((shard.start for shard in shards if shard.start not in ends), default=0) - 1
 
     def _is_own(self, item_key: bytes) -> bool:
         groups = self._trigger.groups
@@ -110,7 +121,7 @@ class GroupReader:
     def _records(
         self, settings: Settings, *, is_lean: bool = False
     ) -> StreamRecords | KinesisRecords:
-        source, label = self._reader.source, self._trigger.stream_label
-        if label is None:
+        source = self._reader.source
+        if self._trigger.stream_label is None:
             return KinesisRecords(source.table(), source.partition_id, settings)
-        return StreamRecords(source.table(), label, source.shards(), settings, is_lean=is_lean)
+        return StreamRecords(source.table(), self.shards(), settings, is_lean=is_lean)
