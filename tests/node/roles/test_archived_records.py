@@ -42,7 +42,7 @@ def new_pool(folder):
         yield role
 
 
-def test_a_restore_that_is_repeated_meets_no_conflict_and_adds_nothing(tmp_path):
+def test_a_restore_that_is_repeated_meets_no_obstacle_and_adds_nothing(tmp_path):
     made = {
         "account": ("iam:CreateUser", {"UserName": "ann"}),
         "alarms": ("monitoring:PutMetricAlarm", ALARM),
@@ -55,7 +55,7 @@ def test_a_restore_that_is_repeated_meets_no_conflict_and_adds_nothing(tmp_path)
                 await as_pending(old.operations[operation](body, old.caller))
                 stored, kind = orjson.dumps(old.archived[name].offer()), new.archived[name]
                 for _ in range(2):
-                    assert kind.conflicts(orjson.loads(stored)) == []
+                    assert kind.obstacle(orjson.loads(stored)) is None
                     kind.restore(orjson.loads(stored))
                     assert orjson.dumps(kind.offer()) == stored != b"{}"
 

@@ -69,7 +69,7 @@ class PoolRestores:
         self._records = records
         self._sources = PoolSources(context)
         self._lookups = Lookups()
-        self.gate = RestoreGate(next(reversed(context.jobs.of(POOL_RESTORE)), None))
+        self.gate = RestoreGate(next(iter(context.jobs.running_of(POOL_RESTORE)), None))
         self._settings: Settings | None = None  # of the running job, once it has read them
         context.life.check_creation = self.gate.check_creation
         tables.before_serving = self._before_serving
