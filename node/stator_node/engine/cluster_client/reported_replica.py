@@ -25,7 +25,6 @@ from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.keys.bounds import Bound, bound_from_text
 from stator_core.model.tables import table as table_format
 from stator_core.model.tables.table import Table
-from stator_node.engine.replicas.scrub_comparison import Scrubbed
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +36,15 @@ class IndexLag:
 
     seconds: float
     records: int
+
+
+@dataclass(frozen=True, slots=True)
+class Scrubbed:
+    """What a replica held at an index of its log."""
+
+    index: int
+    digest: str
+    is_damaged: bool = False  # An entry has a wrong checksum.
 
 
 class StreamReader(NamedTuple):

@@ -43,6 +43,7 @@ from stator_core.raft.ready import Ready
 from stator_core.raft.refusals import EntriesLost, LogsDiverged, Refusal, ReplicaDamaged
 from stator_core.raft.state import LONG_AGO
 from stator_core.raft.witness import Witness
+from stator_node.engine.cluster_client.reported_replica import Scrubbed
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying, are_writes
@@ -50,7 +51,6 @@ from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.confirmed_reads import PendingReads
 from stator_node.engine.replicas.context import ReplicaContext, ReplicaParts
 from stator_node.engine.replicas.proposing import Proposing
-from stator_node.engine.replicas.scrub_comparison import Scrubbed
 from stator_node.engine.storage.log_store import LogStore, ReplicaRecord, replica_operation
 from stator_node.interfaces import Operation, StorageFailed
 from stator_node.pending import Pending

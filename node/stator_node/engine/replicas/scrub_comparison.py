@@ -10,22 +10,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from typing import NamedTuple
+
+from stator_node.engine.cluster_client.reported_replica import Scrubbed
 
 DIGESTS_MAJORITY = 2
 # The bodies of a SCRUB request and its log entry. The second leaves CloudWatch's minutes out of the
 # system partition's digest.
 WHOLE, WITHOUT_MINUTES = b"{}", b'{"without":"minutes"}'
-
-
-@dataclass(frozen=True, slots=True)
-class Scrubbed:
-    """What a replica held at an index of its log."""
-
-    index: int
-    digest: str
-    is_damaged: bool = False  # An entry has a wrong checksum.
 
 
 class Digested(NamedTuple):

@@ -14,13 +14,11 @@ from typing import Any, NamedTuple, Protocol
 
 from stator_core.engine.system_partition import records
 from stator_core.raft.raft import Raft
+from stator_node.engine.cluster_client.reported_replica import Scrubbed
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.replicas.scrub_comparison import (
-    WITHOUT_MINUTES,
-    Scrubbed,
-)
+from stator_node.engine.replicas.scrub_comparison import WITHOUT_MINUTES
 from stator_node.engine.replicas.scrub_sums.memories import Memories
 from stator_node.engine.replicas.scrub_sums.scan import Scanned, summing_job
 from stator_node.engine.storage.worker.range_walks import (

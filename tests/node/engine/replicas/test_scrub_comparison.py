@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from stator_node.engine.replicas.scrub_comparison import Scrubbed, outvoted
+from stator_node.engine.cluster_client.reported_replica import Scrubbed
+from stator_node.engine.replicas.scrub_comparison import outvoted
 
 
 def report(replica_id: int, digest: str, index: int = 7) -> tuple[int, Scrubbed]:
