@@ -182,6 +182,8 @@ class TableSpecs:
                 raise _is_going(name)
         self._check_object(name, wanted.uid, replaces)
         known, holder = self._wanted.get(name), self.holders.get(name)
+        if present is not None and present.is_being_filled and not holder.name:
+            self._check_not_restoring(present)
         is_new = known is None or known.uid != wanted.uid
         if known is not None and not is_new:
             if (claim.revision, wanted.generation) < (holder.revision, known.generation):
@@ -381,6 +383,13 @@ class TableSpecs:
         if known is not None and known.uid not in (uid, replaces):
             message = f"table {name} belongs to the object with the uid {known.uid}"
             raise Refused(HTTPStatus.CONFLICT, "NameInUse", message)
+
+    def _check_not_restoring(self, table: Table) -> None:
+        """Let a pool's restore bring its holder first, by which a spec's losses are judged."""
+        try:
+            self._tables.check_creation(table, self._caller)
+        except DynamoDBError as error:
+            raise Refused(HTTPStatus.CONFLICT, "Postponed", error.message or "") from None
 
     def _bind(self, name: str, present: Table | None) -> bool:
         """Note the id of a new table. Return whether the spec is meant for what has the name."""

@@ -20,8 +20,9 @@ from stator_node.features.operator_api.table_specs import (
     TableSpec,
     TableSpecs,
 )
+from support.backups.archived_pool import ArchivedPool, in_virtual_time
 from support.engine.scripted_links import LoopClock
-from support.one_node import CALLER, Node
+from support.one_node import CALLER, Node, table_body
 from support.table_bodies import attributes, create_body, index, keys, ranged_body
 from support.virtual_time import run
 
@@ -338,3 +339,18 @@ def test_revisions_order_the_specs_whatever_their_generations() -> None:
         assert kept.tables.object_of("Music").generation == 2
 
     story(tell)
+
+
+@in_virtual_time
+async def test_a_spec_waits_while_a_pool_s_restore_has_brought_its_table_but_no_holder():
+    pool = await (await ArchivedPool().make("Music")).lose()
+    await pool.ask(ClientToken="one")
+    free, kept = pool.hold_slices(), Kept(pool.process)
+    await pool.until(lambda: pool.tables)
+
+    assert kept.refusal(**table_body())[1] == "Postponed"
+    free.set()
+    await pool.restore_all()
+    kept.want(**table_body())
+    assert kept.tables.holders.get("Music").uid == "u1"
+    kept.stop()
