@@ -17,7 +17,6 @@ import pytest
 
 from docs.pages import ROOT, table_rows
 from stator_core.errors import (
-    IdempotentParameterMismatchException,
     TransactionCanceledException,
     UnrecognizedClientException,
 )
@@ -31,7 +30,7 @@ from support.backups.file_rows import BOATS
 from support.backups.transferring import in_a_harbour
 from support.blackbox import Connection, Start
 from support.bulk_putting import with_boats
-from support.engine.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.engine.two_tables import HOME, add, on_two_tables, put
 from support.monitoring.past_minutes import alarm
 from support.requests.transaction_bodies import ABSENT, ALL_OLD
 from support.service_clients import client_of
@@ -194,17 +193,6 @@ def test_an_eventually_consistent_read_sees_the_last_write(client: Any, create_t
         client.put_item(TableName=table, Item=item)
         read = client.get_item(TableName=table, Key={"pk": {"S": "a"}}, ConsistentRead=False)
         assert read["Item"] == item
-
-
-@on_two_tables
-async def test_with_three_zones_a_token_is_known_by_its_least_key(cluster):
-    await cluster.write(*BOTH, ClientRequestToken="t")
-
-    with pytest.raises(IdempotentParameterMismatchException):
-        await cluster.write(add(HOME), ClientRequestToken="t")
-    await cluster.write(add(AWAY, "b"), ClientRequestToken="t")
-
-    assert await cluster.count(AWAY, "b") == 1
 
 
 @pytest.mark.long

@@ -90,7 +90,7 @@ class ClusterObserver:
             event = {"event": "created", "start": start, "end": end}
         else:
             event = {"event": "split", "child": descriptor.partition_id, "at": start}
-        owner = descriptor.parent_id or descriptor.partition_id
+        owner = descriptor.partition_id if descriptor.parent_id is None else descriptor.parent_id
         checker.observe({**event, "partition": owner})
 
     def merged(

@@ -29,6 +29,7 @@ from stator_core.engine.partitions.merge_steps import (
     next_steps,
 )
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.system_partition.records import first_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
@@ -66,6 +67,7 @@ class Commands:
         self.weights: Mapping[str, float] = WEIGHTS
         self.haste = 1  # rounds in the time of one
         self.partitions_max = PARTITIONS_MAX
+        self.has_tokens = False  # Their home is the system partition, which is then made too.
         self._borders = border_places
         self._chance = cluster.world.random
         self._calm = False
@@ -91,7 +93,10 @@ class Commands:
             while len(self._joined) < len(self.cluster.identities):  # Or no campaign is heard.
                 await self._join()
                 await asyncio.sleep(0.01)
-            await self._create()
+            for descriptor, of in self.cluster.first_partitions():
+                await self._create(begun(PartitionState(descriptor, of), 0))
+        if self.has_tokens:
+            await self._create(first_state(tuple(self.cluster.identities.values())[2::-1]))
         while True:
             await asyncio.sleep(ROUND_SECONDS / self.haste * (0.5 + self._chance.random()))
             if not self.cluster.shape.supervised:
@@ -119,17 +124,13 @@ class Commands:
             ):
                 self._joined[identity] = members
 
-    async def _create(self) -> None:
-        for descriptor, of in self.cluster.first_partitions():
-            body = partition_state.to_json(begun(PartitionState(descriptor, of), 0))
-            for member in descriptor.replicas:
-                while not await self._ask(  # noqa: ASYNC110  # Nobody tells when it can be had.
-                    member.node_id,
-                    descriptor.partition_id,
-                    OperationCode.CREATE_PARTITION,
-                    body,
-                ):
-                    await asyncio.sleep(0.1)
+    async def _create(self, state: PartitionState) -> None:
+        body, descriptor = partition_state.to_json(state), state.descriptor
+        for member in descriptor.replicas:
+            while not await self._ask(  # noqa: ASYNC110  # Nobody tells when it can be had.
+                member.node_id, descriptor.partition_id, OperationCode.CREATE_PARTITION, body
+            ):
+                await asyncio.sleep(0.1)
 
     # Looking.
 
@@ -176,7 +177,7 @@ class Commands:
 
     async def _split(self, replica: dict[str, Any], descriptor: PartitionDescriptor) -> None:
         known = self.cluster.console.view.maps.values()
-        if sum(len(each.partitions) for each in known) >= self.partitions_max:
+        if sum(len(each.partitions) for each in known) >= self.partitions_max + self.has_tokens:
             return
         held = descriptor.range
         inside = [place for place in self._borders if held.start < place < held.end]

@@ -353,7 +353,8 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     split.add_argument(
         "subject",
         metavar="TABLE|PARTITION",
-        help="a partition's number, or a table's name to split its largest partition",
+        help="a partition's number, or a table's name to split its largest partition; 0 gives the "
+        "client tokens a partition of their own",
     )
     split.add_argument(
         "--at",

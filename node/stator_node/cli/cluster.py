@@ -208,9 +208,16 @@ def _system(status: Any) -> str:
     if (system := status.get("system")) is None:
         return ""
     zones = {node["node_id"]: node["zone"] for node in status["nodes"]}
-    leader = zones.get(system["leader"], system["leader"] or "nobody")
-    members = ", ".join(map(_member, system["replicas"]))
-    return f"Control store: epoch {status['epoch']}, led by {leader}; replicas (lag): {members}\n"
+
+    def copies(partition: Any) -> str:
+        leader = zones.get(partition["leader"], partition["leader"] or "nobody")
+        return f"led by {leader}; replicas (lag): {', '.join(map(_member, partition['replicas']))}"
+
+    tokens = "".join(
+        f"Client tokens: partition {partition['partition_id']}, {copies(partition)}\n"
+        for partition in status.get("tokens", ())
+    )
+    return f"Control store: epoch {status['epoch']}, {copies(system)}\n{tokens}"
 
 
 def _format_level(status: Any) -> str:
@@ -228,6 +235,7 @@ def _lacking(status: Any) -> str:
 
 def _lost_quorum(status: Any) -> str:
     partitions = *status["partitions"], *filter(None, [status.get("system")])
+    partitions += tuple(status.get("tokens", ()))
     dead = sum(node["state"] == "DEAD" for node in status["nodes"])
     if dead < 2 or all(each["leader"] for each in partitions):
         return ""

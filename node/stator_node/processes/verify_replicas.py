@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.formats import item_format, log_format
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.members import MEMBERS_KEY
@@ -60,7 +60,7 @@ def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[Parti
                 note(f"partition {partition_id} waits for a copy from its peers and is not checked")
             else:
                 _check_log(store, partition_id, damage)
-                if partition_id == SYSTEM_PARTITION:
+                if record.state.table.identifier == SYSTEM_IDENTIFIER:
                     _check_system(store, record.state, damage)
                 else:
                     yield record.state

@@ -63,6 +63,11 @@ FIXES = {
         (*RESENDING, "no transact_write", "no batch_write"),
         [("transactions/remembered_writes.py", "if invocation.is_resent:", "if False:")],
     ),
+    "token-belongs-to-its-table": Fix(
+        "a token does not count once",
+        (*POOL, ">reuse_a_token"),
+        [("transactions/coordinator.py", "= bool(self._token_key)", "= False")],
+    ),
     "late-batch-overwrites": Fix(
         "shows a wrong item",
         (*RESENDING, "batch_write"),

@@ -48,7 +48,7 @@ class BankWorld:
         self.ledger = Ledger(self.world.stamp)
         self.moments = Moments(cluster)
         self.commands = Commands(cluster, sorted({key.place for key in KEYS}))
-        self.commands.weights = {"nothing": 1}
+        self.commands.weights, self.commands.has_tokens = {"nothing": 1}, True
         self.clients: Mapping[str, Sequence[Client]] = {}
         self.repeats = 0.0  # the share of calls that are repeated without need
         self._again: list[Call] = []

@@ -185,9 +185,9 @@ def a_condition_fails_without_a_lease(_, self, key):
 # Repeats and times.
 
 
-@replaces(steps, "decide", "laggard")
-def tokens_are_not_kept(honest, attempt, *more):
-    return honest(attempt._replace(token=NO_DIGEST), *more)
+@replaces(AttemptRun, "__init__", "laggard")
+def tokens_are_not_kept(honest, self, calls, attempt, *more):
+    honest(self, calls, attempt._replace(token=NO_DIGEST), *more)
 
 
 @replaces(invocations, "earlier_outcome", "laggard")

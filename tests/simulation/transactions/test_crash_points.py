@@ -21,6 +21,7 @@ from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_node.engine.replicas.timing.ticks import TICK_SECONDS
 
 TABLES = (SPREAD, FOLLOWED.changed(global_indexes=()))
+ITEM_LOCKS = [LOCK + table.identifier.to_bytes(4) for table in TABLES]
 ROLES = {"gateway": "g1", "home": "n1", "participant": "n2"}
 HOME, PARTICIPANT = 1, 2
 FAULTS = ("kill", "cut_power", "freeze")
@@ -102,11 +103,11 @@ class Transfer:
         if len(led) < len(self._cluster.observer.descriptors):
             self.led = self.free = since
             return "a partition has no leader"
-        if any(holds(node, LOCK) for node in well):
+        if any(holds(node, *ITEM_LOCKS) for node in well):
             self.free = since
             return "an item is locked"
-        if any(holds(node, DECISION) for node in well):
-            return "a decision is left"
+        if any(holds(node, DECISION, LOCK) for node in well):
+            return "a decision or a token's claim is left"
         return "the client waits" if self._world.nodes["g1"] in well and not asked.done() else ""
 
 

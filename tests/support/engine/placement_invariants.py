@@ -99,7 +99,7 @@ def check_action(world: PlannedCluster, action: Action) -> None:
 def is_too_wide(world: PlannedCluster, group: Group) -> bool:
     table, hashes = world.tables[group.descriptor.table_identifier], group.descriptor.range
     share = (hashes.end - hashes.start) / 2**64
-    return not table.pinned and share > 1.5 / table.partitions_for_units
+    return share > 1.5 / table.partitions_for_units
 
 
 def led_group(world: PlannedCluster, partition_id: int) -> Group:
@@ -248,7 +248,7 @@ def check_group_settled(world: PlannedCluster, group: Group, alive: int, zones: 
     assert not is_too_wide(world, group)
     if zones >= 3:
         assert len(good) == len({world.machines[voter.node_id].zone for voter in voters}) == 3
-    if not world.tables[group.descriptor.table_identifier].pinned and group.hot_key_share <= 0.5:
+    if group.hot_key_share <= 0.5:
         assert group.read_units / 3_000 + group.write_units / 1_000 < 1
         assert group.size_bytes < 10 * GIB
 

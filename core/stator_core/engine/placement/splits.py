@@ -53,6 +53,12 @@ def _split_bytes(partition: Partition, view: ClusterView) -> int:
     return limits.split_bytes_in_memory if table and table.is_in_memory else limits.split_bytes
 
 
+def _tokens_start(partition: Partition, view: ClusterView) -> int | None:
+    """Return the only hash at which the system partition is split, or None for any other."""
+    table = view.table_of(partition)
+    return table.tokens_start if table and partition.descriptor.range.start == 0 else None
+
+
 def _rests(partition: Partition, view: ClusterView, seconds: float) -> bool:
     assert partition.leader is not None
     return view.now - partition.leader.range_since < seconds
@@ -76,6 +82,11 @@ class SplitRules:
         measured traffic, so it does not wait after the last split.
         """
         limits, hashes = self.view.configuration, partition.descriptor.range
+        if (tokens_start := _tokens_start(partition, self.view)) is not None:
+            is_hot = self.view.heat[partition.partition_id] >= 1.0
+            if is_hot and hashes.is_cut_by((tokens_start, b"")):
+                self._cut(partition, (tokens_start, b""), self._why_not(partition))
+            return
         if self.view.is_too_wide(partition) and self._is_made(partition):
             middle = (hashes.start + hashes.end) // 2
             self._cut(partition, (middle, b""), self._why_not(partition))
@@ -123,10 +134,7 @@ class SplitRules:
 
     def _why_not(self, partition: Partition) -> str:
         limits = self.view.configuration
-        table = self.view.table_of(partition)
         known = len(self.view.map_of(partition.descriptor.table_identifier).segments)
-        if table is None or table.pinned:
-            return "should be split, but its table must lie in one partition"
         if known >= limits.partitions_per_table_max:
             return f"should be split, but its table has {known} partitions, the most there may be"
         if not self.view.has_good_majority(partition):
@@ -161,7 +169,7 @@ def unsplittable_keys(partitions: list[Partition], view: ClusterView) -> Iterato
     limits = view.configuration
     for each in partitions:
         table, leader, heat = view.table_of(each), each.leader, view.heat[each.partition_id]
-        if table is None or leader is None or table.pinned or table.is_in_memory:
+        if table is None or leader is None or table.tokens_start or table.is_in_memory:
             continue
         is_big = leader.has_one_hash and each.size_bytes >= limits.split_bytes
         if is_big and not table.may_cut_at_keys:
@@ -188,13 +196,13 @@ def merging_pair(table: TableSpecification, view: ClusterView) -> Pair | None:
         view.led[descriptor.partition_id]
         for descriptor in view.map_of(table.identifier).partitions
         if descriptor.partition_id in view.led
+        if not (table.tokens_start and descriptor.range.start == 0)
     ]
-    least = 1 if table.pinned else max(1, table.partitions_on_creation)
-    if len(in_order) <= least:
+    if len(in_order) <= max(1, table.partitions_on_creation):
         return None
     for left, right in pairwise(in_order):
         touching = left.descriptor.range.high == right.descriptor.range.low
-        if touching and (table.pinned or _is_small_and_cold(left, right, view)):
+        if touching and _is_small_and_cold(left, right, view):
             return left, right
     return None
 

@@ -98,7 +98,7 @@ class TableRules:
         for descriptor in table.recorded:
             self._repeat(descriptor)
         # The count may have changed since the first partitions were made, so only the gaps are cut.
-        count = 1 if table.pinned else max(table.partitions_on_creation, table.partitions_for_units)
+        count = max(table.partitions_on_creation, table.partitions_for_units)
         for gap in gaps_between(sorted(descriptor.range for descriptor in known)):
             for range_ in filter(gap.overlaps, even_ranges(count)):
                 self._create(

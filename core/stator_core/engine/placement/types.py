@@ -123,8 +123,10 @@ class ReplicaReport:
 
 @dataclass(frozen=True, slots=True)
 class TableSpecification:
-    """A table as the planner needs it. `pinned`: it must lie in one partition.
+    """A table as the planner needs it.
 
+    `tokens_start` is set for the system table. Its first partition is split only there, when the
+    client tokens above make it hot, and is never merged.
     `has_shards`: it has or recently had a stream, or has a trigger. Then no partitions merge, since
     a shard has one parent. `is_in_memory`: it is a vector index, whose replicas hold their vectors
     in memory. `partitions_for_units`: how many partitions it gets and keeps, spread over the nodes
@@ -135,7 +137,7 @@ class TableSpecification:
     identifier: int
     status: Literal["CREATING", "ACTIVE", "UPDATING", "DELETING"] = "ACTIVE"
     replication: int = 3
-    pinned: bool = False
+    tokens_start: int | None = None
     has_shards: bool = False
     partitions_on_creation: int = 1  # 0: none is made yet
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record

@@ -140,16 +140,20 @@ class ClusterView:
         self.led = self._led()
         # Each partition's traffic as a fraction of the rate that splits it. Reads and writes add
         # up.
-        self.heat = {
-            key: each.read_units / self.configuration.split_read_units
-            + each.write_units / self.configuration.split_write_units
-            for key, each in self.led.items()
-        }
+        self.heat = {key: self._heat_of(each) for key, each in self.led.items()}
         since = max(now - self.configuration.merge_rest_seconds, 0.0)
         self.halves = Halves()
         for each in self.led.values():
             if (is_recent := each.range_since > since) or self.is_always_spread(each):
                 self.halves.add(each, is_recent=is_recent)
+
+    def _heat_of(self, partition: Partition) -> float:
+        limits, table = self.configuration, self.table_of(partition)
+        if table is not None and table.tokens_start:
+            # A claim of a token changes no item, so it is reported as a read. It costs a write.
+            return partition.read_units / limits.split_write_units
+        reads = partition.read_units / limits.split_read_units
+        return reads + partition.write_units / limits.split_write_units
 
     def _is_heard(self, report: ReplicaReport) -> bool:
         node = self.nodes.get(report.node_id)
@@ -225,7 +229,7 @@ class ClusterView:
     def partitions_for_units(self, partition: Partition) -> int:
         """Return how many partitions its table needs for its units."""
         table = self.table_of(partition)
-        return 1 if table is None or table.pinned else table.partitions_for_units
+        return 1 if table is None else table.partitions_for_units
 
     def is_always_spread(self, partition: Partition) -> bool:
         """Return whether it was made for its table's units, or is a part of one partition key."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from stator_core.engine.quorum_recovery import catalog, record_kinds
-from stator_core.engine.quorum_recovery.plan import SYSTEM, Loss, Outcome, Plan
+from stator_core.engine.quorum_recovery.plan import SYSTEM, TOKENS, Loss, Outcome, Plan
 from stator_core.engine.quorum_recovery.record import OF_DELETED, LostNode, Recovery
 from stator_core.engine.quorum_recovery.survey import Survey
 from stator_core.json_types import Json
@@ -103,7 +103,7 @@ def _stalled(name: str) -> str:
 
 def _warnings(losses: Sequence[Loss]) -> Iterator[str]:
     names: dict[str, set[str]] = {}
-    has_old_catalog = any(each.keyspace.identifier == SYSTEM.identifier for each in losses)
+    has_old_catalog = any(each.keyspace.name == SYSTEM.name for each in losses)
     for loss in losses:
         for text in _consequences(loss, has_old_catalog=has_old_catalog):
             names.setdefault(text, set()).add(loss.keyspace.name)
@@ -118,6 +118,8 @@ def _consequences(loss: Loss, *, has_old_catalog: bool) -> Iterator[str]:
             "A surviving replica of {} has stopped, for lack of its encryption key, disk space or "
             "a newer release. See its node's log, fix that, and recover again."
         )
+    elif keyspace == TOKENS:
+        yield "Client tokens of the last ten minutes ({}) may be forgotten."
     elif keyspace.identifier == SYSTEM.identifier:
         yield (
             f"The control store ({{}}) may lack recent changes of {record_kinds.settings()} and "

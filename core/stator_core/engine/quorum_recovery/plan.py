@@ -36,11 +36,14 @@ from stator_core.engine.system_partition.records import (
     SYSTEM_IDENTIFIER,
     SYSTEM_NAME,
     SYSTEM_PARTITION,
+    TOKENS_NAME,
+    TOKENS_START,
 )
 
 # A supervisor that still leads gives out the ids just above each one that it sees.
 PARTITION_ID_STRIDE: Final = 1_000
 SYSTEM: Final = Keyspace(SYSTEM_IDENTIFIER, SYSTEM_NAME, SYSTEM_NAME)
+TOKENS: Final = Keyspace(SYSTEM_IDENTIFIER, TOKENS_NAME, TOKENS_NAME)
 
 
 class Outcome(Enum):
@@ -218,7 +221,7 @@ class _Planner:
         return all(2 * sum(it.replica_id in side for it in able) > len(side) for side in sides)
 
     def _with_newest_catalog(self) -> Survey | None:
-        system = self._by_keyspace.get(SYSTEM_IDENTIFIER, [])
+        system = self._by_partition.get(SYSTEM_PARTITION, [])
         whole = [each for each in system if each.condition is Condition.WHOLE]
         return self._surveys[max(whole, key=lambda each: each.log_end).node_id] if whole else None
 
@@ -264,7 +267,7 @@ class _Planner:
 
     def _plan_keyspace(self, keyspace: Keyspace, describing_node: str) -> None:
         held = self._by_keyspace[keyspace.identifier]
-        losses = sorted(self._losses_of(keyspace, held), key=lambda each: each.range)
+        losses = sorted(map(_of_tokens, self._losses_of(keyspace, held)), key=lambda it: it.range)
         if any(it.survivor and it.survivor.condition is Condition.STOPPED for it in losses):
             if keyspace.is_disposable and not (keyspace.is_index or keyspace.is_kept):
                 return  # A deleted table's key may be gone for good. It goes without a leader.
@@ -325,6 +328,14 @@ class _Planner:
             return False  # Nothing is left to keep, so the supervisor removes its record.
         is_accepted = self._emptied is None or keyspace.identifier in self._emptied
         return keyspace.identifier != SYSTEM_IDENTIFIER and (keyspace.is_disposable or is_accepted)
+
+
+def _of_tokens(loss: Loss) -> Loss:
+    """Tell a loss of client tokens from one of the control store. Nobody waits for lost tokens."""
+    if loss.keyspace.identifier != SYSTEM_IDENTIFIER or loss.range.start < TOKENS_START:
+        return loss
+    outcome = Outcome.EMPTIED if loss.outcome is Outcome.NO_SURVIVOR else loss.outcome
+    return loss._replace(keyspace=TOKENS, outcome=outcome)
 
 
 def _name_order(keyspace: Keyspace) -> tuple[int, int]:

@@ -4,6 +4,8 @@
     value   the record, in the item format; in the account's section as `pool_key.py` seals it
 
 To everything else these are items, so repair, moves, scrubs and encryption need no special case.
+The hashes from TOKENS_START on are the home of client tokens (`transactions/tokens.py`). They are
+split off when they get hot, so other partitions than SYSTEM_PARTITION may have this identifier.
 Golden bytes in tests/core/engine/system_partition/test_records.py pin the layout.
 """
 
@@ -24,6 +26,8 @@ from stator_core.model.tables.table import KeyAttribute, KeySchema, Table
 SYSTEM_IDENTIFIER: Final = 0
 SYSTEM_PARTITION: Final = 0
 SYSTEM_NAME: Final = "stator:system"  # No client can name it.
+TOKENS_START: Final = 1 << 63
+TOKENS_NAME: Final = "stator:tokens"  # of their own partitions, in a recovery's plan
 
 ACCOUNT_PREFIX: Final = b"account/"
 MINUTES_PREFIXES: Final = (b"past/points/", b"past/series/")

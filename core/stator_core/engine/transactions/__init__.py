@@ -15,6 +15,6 @@ attempt take effect or none, whichever process dies at whichever moment. It hold
 
 What would break it: releasing an old lock without an abort at the primary. A slow gateway could
 still commit there, and the transaction would lack that item. So would resending `decide`, which
-does not look for an earlier commit of its own attempt. docs/design/transactions.md has the limits,
-such as deleting the primary's table.
+does not look for an earlier commit of its own attempt. `tokens.py` has the promise of client
+tokens, and docs/design/transactions.md the limits.
 """

@@ -57,13 +57,13 @@ class WriteView:
 class ActionResults:
     """The outcome of each action. `evaluations` is complete only if no action has a reason.
 
-    `twins` are other attempts with the same client token that hold a lock on one of the items.
+    `has_twin`: another attempt with the same client token holds a lock on one of the items.
     `is_too_slow` says that the evaluation was given up, and nothing else is valid.
     """
 
     evaluations: list[Evaluation] = field(default_factory=list)
     reasons: list[Reason | None] = field(default_factory=list)
-    twins: list[Attempt] = field(default_factory=list)
+    has_twin: bool = False
     is_too_slow: bool = False
 
     def answers(self) -> list[dict[str, Any]]:
@@ -89,7 +89,7 @@ def try_actions(
         try:
             if lock is not None and lock.attempt.id != attempt.id:
                 if attempt.token != NO_DIGEST and lock.attempt.token == attempt.token:
-                    trial.twins.append(lock.attempt)
+                    trial.has_twin = True
                 raise TransactionConflictException(ONGOING)
             if write_view.throttled is not None:
                 raise write_view.throttled
@@ -109,7 +109,7 @@ def try_actions(
             written.update({key: value for of, key, value in evaluation.beside if of == "indexes"})
         trial.evaluations.append(evaluation)
         trial.reasons.append(None)
-    if not trial.twins:  # With a twin the actions are tried again, and charged then.
+    if not trial.has_twin:  # With a twin the actions are tried again, and charged then.
         bill.settle()
     return trial
 

@@ -20,6 +20,7 @@ from stator_core.requests.transactions.actions import Action, Reason
 # The resolution of an attempt is its commit time, or one of these.
 ABORTED: Final = 0
 UNDECIDED: Final = -1
+CANCELLED: Final = 1  # aborted for reasons on which its client relies. DO NOT CHANGE: it is stored.
 
 
 class Outcome(StrEnum):
@@ -27,10 +28,10 @@ class Outcome(StrEnum):
     CANCELLED = "cancelled"  # for the reasons given
     REPLAYED = "replayed"  # the token was committed before
     GIVEN_UP = "given up"  # this attempt was too slow; another may succeed
-    WAIT = "wait"  # a later attempt with this token holds an item, and will give way
+    WAIT = "wait"  # another attempt with this token holds an item, and one of them gives way
     TOO_LARGE = "too large"  # for one entry of the log: the items have to be prepared
     TOO_SLOW = "too slow"  # for a quick attempt, because of large items; nothing was done
-    OVERTAKEN = "overtaken"  # its token was cancelled at the verdict's stamp, after `Votes.since`
+    IN_PROGRESS = "in progress"  # its token is claimed, or was cancelled after the call began
 
 
 @dataclass(slots=True)
@@ -48,16 +49,18 @@ class Votes(NamedTuple):
     """The gateway's report to the primary on the actions that other partitions have prepared.
 
     `answers` are in request order, with None for the primary's own actions. `anchors` (table and
-    hash) locate the locks, and `stamp` is the latest timestamp at which one was taken. The
-    attempt must not commit if its token was cancelled after `since`.
+    hash) locate the locks, and `stamp` is the latest timestamp at which one was taken.
+    `is_replay`: the token's home knows of a commit. That home is told only `called_at`, the
+    timestamp of the call's start, and the `invocation`.
     """
 
     answers: Sequence[dict[str, Any] | None] = ()
     anchors: Sequence[bytes] = ()
     stamp: int = 0
     all_agree: bool = True
-    since: int = 0
+    called_at: int = 0
     invocation: Invocation | None = None
+    is_replay: bool = False
 
 
 NO_VOTES: Final = Votes()
@@ -78,7 +81,7 @@ def step_body(
     *,
     is_alone: bool = False,
 ) -> bytes:
-    """Encode a step. `is_alone` says that the attempt has no locks but this step's."""
+    """Encode a step. `is_alone` says that the attempt locks no items but this step's."""
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
     sent, sizes = [each.sent for each in actions], [each.size for each in actions]
     named = [*map(bytes.hex, attempt)]
@@ -86,17 +89,19 @@ def step_body(
     if votes.invocation is not None:
         name, arrived_at, is_resent = votes.invocation
         members["invocation"] = name.hex(), arrived_at, is_resent
-    return orjson.dumps(members | {"since": votes.since})
+    return orjson.dumps(members | {"called_at": votes.called_at, "replay": votes.is_replay})
 
 
 def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
     """Parse a `step_body`. Raises DynamoDBError."""
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
-    votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree, members["since"])
+    invocation = None
     if "invocation" in members:
         name, arrived_at, is_resent = members["invocation"]
-        votes = votes._replace(invocation=Invocation(bytes.fromhex(name), arrived_at, is_resent))
+        invocation = Invocation(bytes.fromhex(name), arrived_at, is_resent)
+    locked, called_at = list(map(bytes.fromhex, anchors)), members["called_at"]
+    votes = Votes(answers, locked, stamp, all_agree, called_at, invocation, members["replay"])
     writes = [*map(parse_action, members["sent"], members["sizes"])]
     return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 

@@ -48,6 +48,7 @@ class Effect(IntEnum):
     NONE = 0
     PUT = 1
     DELETE = 2
+    CLAIM = 3  # The lock is of a client token, and its image names a resent call or is empty.
 
 
 class Attempt(NamedTuple):
@@ -76,7 +77,10 @@ class Lock(NamedTuple):
 
 
 class Decision(NamedTuple):
-    """An attempt is committed, and may still have locks under these anchors."""
+    """An attempt is decided, and may still have locks under these anchors.
+
+    `commit_time` is `messages.CANCELLED` if it was cancelled, and its token's home must learn that.
+    """
 
     attempt_id: bytes
     commit_time: int

@@ -6,7 +6,7 @@ ReturnConsumedCapacity. AWS: Developer Guide, "Capacity management for transacti
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from math import ceil
 from typing import Any, Final
 
@@ -14,7 +14,7 @@ from stator_core.capacity import merge_consumed, read_units
 from stator_core.limits import READ_UNIT_BYTES, WRITE_UNIT_BYTES
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.transactions.actions import Written
+from stator_core.requests.transactions.actions import Action, Written
 
 Consumed = dict[str, Any]
 _ROUNDS: Final = 2  # one to prepare, one to commit
@@ -46,6 +46,12 @@ def consumed_by_writes(mode: str, written: Written) -> list[Consumed]:
             both = entry.get("VectorIndexes", {}), single["VectorIndexes"]
             entry["VectorIndexes"] = merge_consumed(both)
     return list(bill.tables.values())
+
+
+def without_receipt(actions: Sequence[Action]) -> list[dict[str, Any]]:
+    """Return answers for a replay whose first call's sizes have gone with a deleted table."""
+    least = {"Table": {"CapacityUnits": 1.0}}
+    return [{"ConsumedCapacity": {"TableName": action.table.name, **least}} for action in actions]
 
 
 def consumed_by_reads(mode: str, read: Iterable[tuple[str, int]]) -> list[Consumed]:

@@ -20,6 +20,7 @@ from stator_core.engine.quorum_recovery.survey import (
 )
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition import records
+from stator_core.engine.transactions.messages import CANCELLED
 from stator_core.model.formats import item_format, transaction_format
 from stator_core.model.formats.transaction_format import DECISION, DIGEST_BYTES, LOCK
 from stator_core.model.keys.key_format import identifier_of
@@ -128,10 +129,13 @@ async def open_transactions(host: ReplicaHost, identifiers: set[int]) -> dict[st
     for hosted, state in _replicas(host):
         if state.is_of_index or condition_of(hosted) is not Condition.WHOLE:
             continue
+        if state.table.identifier == records.SYSTEM_IDENTIFIER:
+            continue  # Its locks are of client tokens.
         (start, end), table, store = state.item_bounds(), state.table, host.store
         with suppress(StorageFailed, item_format.Damaged):  # The other tables must be recovered.
-            async for key, _ in _entries(store, "transactions", DECISION + start, DECISION + end):
-                commits.append(key[-DIGEST_BYTES:].hex())
+            async for key, it in _entries(store, "transactions", DECISION + start, DECISION + end):
+                if transaction_format.read_decision(key, it).commit_time != CANCELLED:
+                    commits.append(key[-DIGEST_BYTES:].hex())
             async for key, stored in _entries(store, "transactions", LOCK + start, LOCK + end):
                 lock = transaction_format.read_lock(key, stored)
                 concerned = {table.identifier, identifier_of(lock.attempt.primary)}

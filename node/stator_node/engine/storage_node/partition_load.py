@@ -25,7 +25,7 @@ from typing import Any, Final, NamedTuple
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.keys.key_cuts import TrafficCuts
 from stator_core.model.keys.key_format import hash_of
 from stator_node import machine, maintenance, periodic
@@ -195,7 +195,7 @@ class PartitionLoads:
                 "operations_per_second": load.rate,
             }
             for partition_id, hosted in partitions.items()
-            if hosted.state is not None and partition_id != SYSTEM_PARTITION
+            if hosted.state is not None and hosted.state.table.identifier != SYSTEM_IDENTIFIER
             for load in (self._loads.get(partition_id, unknown),)
         ]
 

@@ -20,7 +20,7 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.state import PartitionState, cursors_to_json
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.json_types import Members
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
@@ -185,7 +185,7 @@ class ReplicaReports:
         members: Members = {"book": [self._name, self._version]}
         for partition_id in partition_ids:
             said = self._said[partition_id]
-            name = "system" if partition_id == SYSTEM_PARTITION else "partitions"
+            name = "system" if said.state.table.identifier == SYSTEM_IDENTIFIER else "partitions"
             members.setdefault(name, []).append(said.description | said.figures.whole())
         if self._went > known:
             members["held"] = list(self._said)
@@ -196,7 +196,7 @@ class ReplicaReports:
         return [
             self._describe(each, self._of_state(each.state)) | self._figures(each, each.state)
             for each in tuple(self._host.partitions.values())
-            if each.state and each.partition_id != SYSTEM_PARTITION
+            if each.state and each.state.table.identifier != SYSTEM_IDENTIFIER
         ]
 
     def _look(self, *, at_all_figures: bool, is_held: bool) -> None:

@@ -18,7 +18,7 @@ from typing import Final
 
 from stator_core.engine.quorum_recovery.record import Recovery
 from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION, Section
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView, hold_seconds
@@ -142,17 +142,21 @@ class Election:
         else:
             await self._view.poll()
 
+    def _is_system_led(self) -> bool:
+        leaders = self._view.leaders_of(SYSTEM_IDENTIFIER)
+        return any(each.descriptor.partition_id == SYSTEM_PARTITION for each in leaders)
+
     async def _look(self) -> Leadership | None:
         """Take one step towards leading. Return the leadership once it is won."""
         view = self._view
         if self._clock.monotonic() < self._rests_until:
             return None
-        if not view.leaders_of(SYSTEM_IDENTIFIER):
+        if not self._is_system_led():
             await ClusterActions(view).tell_addresses()
         await self._context.prepare()
         if not self._incarnation.name:
             raise NotYet(f"{UNBORN}. {self._silent()}")
-        if not view.leaders_of(SYSTEM_IDENTIFIER):
+        if not self._is_system_led():
             has_lost_two = len(view.nodes) - len(view.fresh()) >= 2
             way_out = WAY_OUT if has_lost_two else ""
             raise NotYet(f"the system partition has no leader; {self._silent()}{way_out}")

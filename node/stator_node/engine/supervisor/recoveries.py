@@ -46,7 +46,7 @@ from stator_core.engine.quorum_recovery.record import (
 )
 from stator_core.engine.quorum_recovery.rewind import Notes, Rewind
 from stator_core.engine.quorum_recovery.survey import keyspace_of
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME, TOKENS_NAME
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.tables.deleted import table_purged
@@ -167,6 +167,7 @@ def check_reports(view: ClusterView, recoveries: Sequence[Recovery], now: float)
     if recent and (silent := view.nodes.keys() - {each.node_id for each in view.fresh()}):
         led = {each.descriptor.table_name for each in _replicas(view) if view.leads(each)}
         lost = {loss.name for each in recent if each.includes_system for loss in each.losses}
+        lost.discard(TOKENS_NAME)
         if missing := {name for name in lost - led if not name.endswith(OF_DELETED)}:
             raise NotYet(
                 f"the recovered {min(missing)} has no leader: start node {min(silent)}, "

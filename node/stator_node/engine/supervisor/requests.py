@@ -26,7 +26,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION, TOKENS_START
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
@@ -195,6 +195,7 @@ class SupervisorRequests:
         leadership = self._supervisor.leadership
         reasons = *self._supervisor.awaited_nodes(), *self._supervisor.reasons
         problems = pool_problems(self._view, self._supervisor.membership.replaced)
+        system = cluster_status.system_of(self._view, self._clock.now())
         return {
             "cluster_id": self._cluster_id,
             "format_level": self._supervisor.level.number,
@@ -202,7 +203,8 @@ class SupervisorRequests:
             "problems": [each.to_json() for each in problems],
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
-            "system": next(iter(cluster_status.system_of(self._view, self._clock.now())), None),
+            "system": next((it for it in system if it["partition_id"] == SYSTEM_PARTITION), None),
+            "tokens": [it for it in system if it["partition_id"] != SYSTEM_PARTITION],
             "moves": cluster_status.moves_of(self._view),
             "checks": await self._checks(),
             "under_replicated_seconds": self._supervisor.lacking_copies.seconds,
@@ -292,9 +294,18 @@ class SupervisorRequests:
 
     async def _split(self, members: Members) -> Members:
         partition = self._partition(members["subject"])
+        cut: Bound
         if partition.partition_id == SYSTEM_PARTITION:
-            raise NotPossible("the system partition is never split")
-        cut = self._middle(partition) if members["at"] is None else (int(members["at"], 16), b"")
+            if members["at"] is not None or partition.range.end == TOKENS_START:
+                raise NotPossible(
+                    "the system partition is split only once and without --at, which gives the "
+                    "client tokens a partition of their own"
+                )
+            cut = TOKENS_START, b""
+        elif members["at"] is None:
+            cut = self._middle(partition)
+        else:
+            cut = int(members["at"], 16), b""
         place, rest = cut
         if not partition.range.is_cut_by(cut):
             raise NotPossible(
@@ -347,6 +358,8 @@ class SupervisorRequests:
 
     async def _merge(self, members: Members) -> Members:
         left = self._partition(members["subject"])
+        if left.partition_id == SYSTEM_PARTITION:
+            raise NotPossible("the system partition is never merged")
         right = self._right_of(left)
         if any(report.shards for report in self._reports(right)):
             raise NotPossible("its table has a stream, whose shards do not merge")

@@ -6,7 +6,7 @@ from collections.abc import Container, Iterator, Mapping
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
-from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME, TOKENS_START
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
@@ -15,7 +15,7 @@ from stator_node.engine.supervisor.deleted_tables import is_led, may_destroy_ind
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 
-SYSTEM = TableSpecification(SYSTEM_NAME, SYSTEM_IDENTIFIER, pinned=True)
+SYSTEM = TableSpecification(SYSTEM_NAME, SYSTEM_IDENTIFIER, tokens_start=TOKENS_START)
 _Wanted = tuple[str, int, str, int]  # name, identifier, status and first partitions
 
 

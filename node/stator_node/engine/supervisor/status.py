@@ -31,7 +31,7 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
     fresh = {node.node_id for node in view.fresh()}
     lines = []
     for node in sorted(view.nodes.values(), key=lambda each: (each.zone, each.node_id)):
-        replicas = [each for key, each in node.replicas.items() if key != SYSTEM_PARTITION]
+        replicas = [each for each in node.replicas.values() if _is_of_table(each)]
         silent = None if node.heard_at is None else round(now - node.heard_at, 1)
         leads = [each for each in replicas if each.leads and node.node_id in fresh]
         lines.append(
@@ -66,11 +66,15 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
     replicas = (
         replica
         for node in view.nodes.values()
-        for partition_id, replica in node.replicas.items()
-        if replica.table.identifier in named or (table is None and partition_id != SYSTEM_PARTITION)
+        for replica in node.replicas.values()
+        if replica.table.identifier in named or (table is None and _is_of_table(replica))
     )
     lines = [it for it in _lines(view, now, replicas) if table in (None, table_in(it["table"]))]
     return sorted(lines, key=lambda line: (line["table"], line["range"], line.get("cuts", [])))
+
+
+def _is_of_table(replica: ReportedReplica) -> bool:
+    return replica.descriptor.table_identifier != SYSTEM_IDENTIFIER
 
 
 def _ever_named(view: ClusterView, name: str) -> set[int]:
@@ -118,7 +122,7 @@ def _numbered_cuts(descriptors: Iterable[PartitionDescriptor]) -> dict[tuple[int
 
 
 def system_of(view: ClusterView, now: float) -> list[Report]:
-    """Return the line of the system partition, if any node has reported it."""
+    """Return the lines of the system partition and of the tokens' own, as far as reported."""
     return partitions_with(view, now, (SYSTEM_IDENTIFIER,))
 
 

@@ -8,8 +8,9 @@ Other writes with an invocation id use the same memos: begin at `deduplication.p
 The promise: all writes of a transaction take effect or none, whichever process dies, and no strong
 read sees one item new and then another old. It holds because:
 
-1. The other partitions commit a lock with the item's new image before they vote.
-2. The primary's log alone decides. One entry holds the decision, the primary's items and the token.
+1. The other partitions commit a lock with the item's new image before they vote. The home of the
+   client's token is one of them, and locks the token.
+2. The primary's log alone decides. One entry holds the decision and the primary's items.
    An abort goes through the same log, and whichever comes first excludes the other.
 3. A write or strong read that meets a lock first asks the primary (`lock_resolver.py`).
 4. `recovery.py` has old locks decided, and forgets a commit only when all its locks are gone. An

@@ -10,11 +10,8 @@ prepares one action at a time, so that no leader is blocked for long, and its lo
 A first attempt that has much work for one partition is *divided*: it prepares all its actions, in
 small requests. If its locks expire before it has decided, the next attempt is not divided.
 
-A call must not commit after a retry with its token was cancelled. An attempt with locks stops such
-a retry. One without locks is only a message under way, so it may commit only if it names its
-token's last cancellation, which the primary tells a first attempt. A call goes on from there only
-if it began later, because otherwise its client has stopped waiting for it. A request that a frozen
-gateway has not even read would seem to begin later. Its invocation id stops it (`steps.decide`).
+An attempt with a token also claims that at its home, together with its first locks (the core's
+`tokens.py`). Only a retry could meet the claim, so the primary ends it later, along with others.
 """
 
 from __future__ import annotations
@@ -27,10 +24,11 @@ from typing import Any
 import orjson
 
 from stator_core.clock import HybridClock
-from stator_core.engine.transactions import steps
+from stator_core.engine.transactions import steps, tokens
 from stator_core.engine.transactions.invocations import Invocation
 from stator_core.engine.transactions.messages import (
     ABORTED,
+    CANCELLED,
     Finish,
     Outcome,
     Verdict,
@@ -40,6 +38,7 @@ from stator_core.engine.transactions.messages import (
 )
 from stator_core.errors import (
     DynamoDBError,
+    IdempotentParameterMismatchException,
     InternalServerError,
     ServiceUnavailable,
     TransactionInProgressException,
@@ -47,12 +46,14 @@ from stator_core.errors import (
 from stator_core.model.formats.transaction_format import (
     ANCHOR_BYTES,
     DIVIDED_LOCK_SECONDS,
+    NO_DIGEST,
     QUICK_LOCK_SECONDS,
     Attempt,
 )
 from stator_core.model.sizes import OLD_ITEMS_BYTES_MAX, STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
+from stator_core.requests.transactions import units
+from stator_core.requests.transactions.actions import Action, Reason, Token, Written
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import (
     TOTAL_SECONDS_MAX,
@@ -67,6 +68,7 @@ from stator_node.engine.transactions.lock_free_reads import read_together
 from stator_node.pending import Pending, Tasks
 
 ATTEMPTS_MAX = 5
+CLAIM = -1  # the claim of the token, among the numbers of an attempt's actions
 ROUND_BYTES = 512 * 1024  # of the items that a divided attempt prepares at the same time
 STEP_SECONDS_MIN = 1.0
 # A slow attempt has this long for each action, within `steps.ATTEMPT_SPAN`.
@@ -119,15 +121,13 @@ class Coordinator:
             lock_seconds, deadline = slow_seconds, started + slow_seconds
         elif self._is_heavy_for_a_partition(actions):
             lock_seconds = DIVIDED_LOCK_SECONDS
-        called_at = cancelled_at = 0
+        called_at = 0
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
             called_at = called_at or began
             own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
             attempt = Attempt(own_id, primary, *(token or ()))
-            run = AttemptRun(
-                partition_calls, attempt, actions, deadline, called_at, cancelled_at, invocation
-            )
+            run = AttemptRun(partition_calls, attempt, actions, deadline, called_at, invocation)
             self._under_way += 1
             try:
                 verdict = await run.to_verdict()
@@ -144,15 +144,15 @@ class Coordinator:
                 if run.is_contended:
                     self._finish()
                 return Written(verdict.answers)
+            if verdict.outcome is Outcome.CANCELLED:
+                await run.finish(CANCELLED)
+                raise tokens.cancellation_of(run.reasons)
             await run.finish(ABORTED)
             if verdict.outcome is Outcome.REPLAYED:
-                return Written(verdict.answers, replayed=True)
-            if verdict.outcome is Outcome.CANCELLED:
-                raise cancelled(run.reasons)
-            if verdict.outcome is Outcome.OVERTAKEN:
-                if (cancelled_at := verdict.stamp) > called_at:
-                    raise TransactionInProgressException(steps.IN_PROGRESS)
-            elif verdict.outcome is Outcome.TOO_SLOW:
+                return Written(verdict.answers or units.without_receipt(actions), replayed=True)
+            if verdict.outcome is Outcome.IN_PROGRESS:
+                raise TransactionInProgressException(tokens.IN_PROGRESS)
+            if verdict.outcome is Outcome.TOO_SLOW:
                 lock_seconds, deadline = slow_seconds, clock.monotonic() + slow_seconds
             elif run.is_divided:
                 lock_seconds = QUICK_LOCK_SECONDS
@@ -185,7 +185,7 @@ class Coordinator:
 
 
 class AttemptRun:
-    """Runs one attempt. Actions are named by index, and `anchors` are where it may hold locks."""
+    """Runs one attempt. Actions are named by index, and `anchors` are where it may lock items."""
 
     def __init__(
         self,
@@ -194,11 +194,10 @@ class AttemptRun:
         actions: Sequence[Action],
         deadline: float,
         called_at: int = 0,
-        cancelled_at: int = 0,
         invocation: Invocation | None = None,
     ) -> None:
-        """The timestamps are those of the call's start, and of a cancellation before it."""
-        self._called_at, self._cancelled_at = called_at, cancelled_at
+        """`called_at` is the timestamp of the call's start."""
+        self._called_at = called_at
         self._calls = partition_calls
         self._attempt = attempt
         self._invocation = invocation
@@ -207,6 +206,10 @@ class AttemptRun:
         self._answers: list[dict[str, Any] | None] = [None] * len(actions)
         self._stamp = 0
         self._is_too_slow = False
+        self._token_key = b"" if attempt.token == NO_DIGEST else tokens.key_of(attempt.token)
+        self._must_claim = bool(self._token_key)
+        self._of_home = Outcome.DONE  # what the token's home has said
+        self._claimed: list[bytes] = []  # the anchor of that home, if it may hold the claim
         self._old_items_bytes = 0
         self.is_slow = attempt.lock_seconds > DIVIDED_LOCK_SECONDS
         self.is_divided = attempt.lock_seconds == DIVIDED_LOCK_SECONDS
@@ -229,7 +232,8 @@ class AttemptRun:
                 verdict = await self._decide(sorted(at_primary))
                 if verdict is not None:
                     return verdict
-                # The primary has split, or the entry would be too large: lock its items as well.
+                # The primary has split, the entry would be too large, or an item must be waited
+                # for: lock its items as well.
                 away, at_primary = at_primary, []
         except InternalServerError:
             # The decision may be committed, so only the primary may release the locks.
@@ -237,16 +241,22 @@ class AttemptRun:
         except DynamoDBError:
             await self.finish(ABORTED)
             raise
+        if self._of_home is Outcome.IN_PROGRESS:
+            return Verdict(Outcome.IN_PROGRESS, self._stamp)
         return Verdict(Outcome.TOO_SLOW if self._is_too_slow else Outcome.GIVEN_UP, self._stamp)
 
     def finishes(self, resolution: int) -> list[Finish]:
-        return [Finish(anchor, self._attempt.id, resolution) for anchor in self.anchors]
+        """A claim is among them only if the primary has no decision by which to end it."""
+        anchors = [*self.anchors, *self._claimed] if resolution == ABORTED else self.anchors
+        return [Finish(anchor, self._attempt.id, resolution) for anchor in anchors]
 
     async def finish(self, resolution: int) -> None:
         seconds = self._seconds() if self.is_slow else FINISH_SECONDS
         await fan_out.finish(self._calls, self.finishes(resolution), seconds)
 
     def _portions(self, numbers: list[int]) -> list[list[int]]:
+        if numbers == [CLAIM]:
+            return [numbers]
         return [numbers[each] for each in portions(_weights(self._some(numbers)))]
 
     async def _prepare_in_rounds(self, numbers: list[int]) -> bool:
@@ -259,15 +269,18 @@ class AttemptRun:
         for some in rounds:
             if now() >= deadline or not await self._prepare(some):
                 return False
+            if self._of_home is Outcome.REPLAYED:
+                break
         return True
 
     async def _prepare(self, numbers: list[int]) -> bool:
-        """Collect the votes on these actions. Return False if one was lost or too slow."""
+        """Collect the votes on these actions. Return False if the primary is not to be asked."""
         for _ in range(SAME_TOKEN_TRIES_MAX):
+            claim, self._must_claim = [CLAIM] if self._must_claim else [], False
             answers = await fan_out.send_parts(
                 self._calls,
                 OperationCode.PREPARE,
-                sorted(numbers),
+                [*claim, *sorted(numbers)],
                 self._key,
                 partial(self._prepare_body, len(numbers)),
                 self._seconds(),
@@ -275,6 +288,12 @@ class AttemptRun:
             )
             numbers = [each for part, answer in answers for each in self._note(part, answer)]
             errors = [answer for _, answer in answers if not isinstance(answer, bytes)]
+            # What the home knows of the token comes before anything that the items say.
+            if self._of_home in (Outcome.REPLAYED, Outcome.IN_PROGRESS):
+                return self._of_home is Outcome.REPLAYED
+            for error in errors:
+                if isinstance(error, IdempotentParameterMismatchException):
+                    raise error
             for error in errors:
                 if not isinstance(error, InternalServerError):
                     raise error
@@ -283,14 +302,20 @@ class AttemptRun:
             if not numbers:
                 return True
             await asyncio.sleep(SAME_TOKEN_SECONDS)
-        raise TransactionInProgressException(steps.IN_PROGRESS)
+        raise TransactionInProgressException(tokens.IN_PROGRESS)
 
     def _prepare_body(self, count: int, part: list[int]) -> bytes:
+        if part == [CLAIM]:
+            call = Votes(called_at=self._called_at, invocation=self._invocation)
+            return step_body(self._attempt, (), call)
         is_alone = len(part) == count and not self.anchors
         return step_body(self._attempt, self._some(part), is_alone=is_alone)
 
     def _note(self, part: list[int], answer: bytes | DynamoDBError) -> list[int]:
         """Record a partition's vote. Return the actions that must be sent again."""
+        if part == [CLAIM]:
+            self._note_claim(answer)
+            return []
         if isinstance(answer, bytes):
             verdict = read_verdict(answer)
             self._stamp = max(self._stamp, verdict.stamp)
@@ -310,15 +335,29 @@ class AttemptRun:
             self.anchors[self._key(number)[:ANCHOR_BYTES]] = None
         return []
 
+    def _note_claim(self, answer: bytes | DynamoDBError) -> None:
+        if isinstance(answer, bytes):
+            verdict = read_verdict(answer)
+            self._of_home, self._stamp = verdict.outcome, max(self._stamp, verdict.stamp)
+            is_held = verdict.outcome is Outcome.DONE
+        else:
+            is_held = isinstance(answer, InternalServerError)  # Only the answer may be lost.
+        if is_held:
+            self._claimed = [self._token_key[:ANCHOR_BYTES]]
+
     async def _decide(self, numbers: list[int]) -> Verdict | None:
         """Ask the primary to decide. Return None if these actions cannot share the decision.
 
-        Nothing was done then. The primary is asked even after a refusal, because it knows the token
-        and may have cancellation reasons of its own.
+        Nothing was done then. The primary is asked even after a refusal, because it records that
+        for the token and may have reasons of its own. It also has the receipt for a replay.
         """
-        since = self._called_at if self.anchors else self._cancelled_at
-        anchors, all_agree = list(self.anchors), not any(self.reasons)
-        votes = Votes(self._answers, anchors, self._stamp, all_agree, since, self._invocation)
+        is_replay, anchors = self._of_home is Outcome.REPLAYED, [*self.anchors, *self._claimed]
+        all_agree = self._of_home is Outcome.DONE and not any(self.reasons)
+        votes = Votes(
+            self._answers, anchors, self._stamp, all_agree, 0, self._invocation, is_replay
+        )
+        if is_replay:
+            numbers = []
         body = step_body(self._attempt, self._some(numbers), votes, is_alone=not self.anchors)
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())
@@ -328,7 +367,7 @@ class AttemptRun:
             return None
         if verdict.outcome is Outcome.CANCELLED:
             self._note_reasons(numbers, verdict)
-        return None if verdict.outcome is Outcome.TOO_LARGE else verdict
+        return None if verdict.outcome in (Outcome.TOO_LARGE, Outcome.WAIT) else verdict
 
     def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
         for number, reason in zip(part, verdict.reasons, strict=True):
@@ -341,7 +380,7 @@ class AttemptRun:
                     del reason["Item"]
 
     def _key(self, number: int) -> bytes:
-        return self._actions[number].key
+        return self._token_key if number == CLAIM else self._actions[number].key
 
     def _some(self, numbers: list[int]) -> list[Action]:
         return [self._actions[number] for number in numbers]

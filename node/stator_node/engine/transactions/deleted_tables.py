@@ -212,7 +212,7 @@ def announce_gone(
             living = {table.identifier for table in (*catalog.tables.values(), *catalog.kept())}
             # This supervisor may have been replaced, unknown to it and to the node. An identifier
             # that it never stored is then that of a living table, which its successor has created.
-            given = [each for each in missed if each < catalog.next_identifier]
+            given = [each for each in missed if 0 < each < catalog.next_identifier]
             ending = {
                 each.identifier
                 for each in catalog.tables.values()

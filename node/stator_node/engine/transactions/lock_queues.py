@@ -153,6 +153,6 @@ class LockQueues:
 
 
 def _may_wait(attempt: Attempt, holder: Attempt) -> bool:
-    """Attempts with one token have rules of their own, by which the older one waits."""
+    """Of attempts with one token, its home chooses the one that goes on."""
     is_twin = attempt.token != NO_DIGEST and attempt.token == holder.token
     return holder.id < attempt.id and not is_twin

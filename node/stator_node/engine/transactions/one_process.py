@@ -12,14 +12,14 @@ from contextlib import closing
 from typing import cast
 
 from stator_core.engine.full_disk import check_writes
-from stator_core.engine.transactions import steps
+from stator_core.engine.transactions import steps, tokens
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.invocations import Invocation, unstored_refusal
 from stator_core.engine.transactions.messages import Outcome, Votes
 from stator_core.errors import TransactionCanceledException
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.actions import Action, Token, Written, cancelled
+from stator_core.requests.transactions.actions import Action, Token, Written
 from stator_core.requests.transactions.together import checked_keys
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -29,7 +29,7 @@ from stator_node.engine.transactions.index_preparation import IndexPreparation, 
 from stator_node.engine.transactions.step_runner import need_reads, read_together, run_step
 from stator_node.pending import Pending, all_ended, as_pending, then
 
-PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
+PRIMARY = bytes(ANCHOR_BYTES)  # and the home of all tokens; no table has the identifier 0
 
 
 class OneProcess:
@@ -46,7 +46,7 @@ class OneProcess:
         self._check_space(actions)
         attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
         votes = Votes(invocation=invocation)
-        need_reads(self._executor, actions, steps.records_of(attempt, invocation))
+        need_reads(self._executor, actions, _records_of(attempt, invocation))
         if not needs_preparation(actions):
             return self._decide(attempt, actions, votes)
         work = self._prepare_and_decide(attempt, actions, votes)
@@ -104,10 +104,15 @@ class OneProcess:
             nonlocal written
             if prepared is not None:
                 prepared.reuse(actions, write_view)
-            writes, verdict = steps.decide(attempt, actions, votes, write_view)
+            call = votes.invocation
+            may_commit = not tokens.is_call_cancelled(PRIMARY, call, write_view)
+            agreed = votes if may_commit else votes._replace(all_agree=False)
+            writes, verdict = steps.decide(attempt, actions, agreed, write_view)
+            if verdict.outcome is Outcome.CANCELLED and call is not None and call.is_resent:
+                writes = [tokens.call_cancellation(PRIMARY, call.name, write_view.now)]
             self._executor.stage(writes)
             if verdict.outcome is Outcome.CANCELLED:
-                raise cancelled(verdict.reasons)
+                raise tokens.cancellation_of(verdict.reasons)
             written = Written(verdict.answers, verdict.outcome is Outcome.REPLAYED)
             return b""
 
@@ -116,3 +121,9 @@ class OneProcess:
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
         return read_together(self._executor, items)
+
+
+def _records_of(attempt: Attempt, invocation: Invocation | None) -> list[bytes]:
+    if attempt.token == NO_DIGEST:
+        return []
+    return tokens.records_of(PRIMARY + attempt.token, invocation)

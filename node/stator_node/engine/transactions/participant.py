@@ -12,14 +12,21 @@ from collections.abc import Callable, Iterator, Sequence
 
 import orjson
 
-from stator_core.clock import HybridClock
-from stator_core.engine.full_disk import check_writes
+from stator_core.clock import HybridClock, stamp_at
+from stator_core.engine.full_disk import check_following_write, check_writes
 from stator_core.engine.partitions.partition import point_reads_at
-from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions import messages, steps, tokens
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.engine.transactions.messages import ABORTED, Outcome, Seen, Verdict
+from stator_core.engine.transactions.messages import (
+    ABORTED,
+    CANCELLED,
+    Outcome,
+    Seen,
+    Verdict,
+    Votes,
+)
 from stator_core.errors import DynamoDBError
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt, Effect
 from stator_core.model.keys import keys
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, OLD_ITEMS_BYTES_MAX
 from stator_core.model.tables.status import DELETED
@@ -74,7 +81,10 @@ class Participant:
         self._finished_bytes = 0  # of the items in the current step of `finish`
 
     def prepare(self, body: bytes) -> Pending[bytes]:
-        attempt, requests, _ = messages.read_step(body)
+        """Lock items. A step without actions claims the attempt's token, at its home."""
+        attempt, requests, votes = messages.read_step(body)
+        if not requests:
+            return self._claim(attempt, votes)
         actions = self._actions(requests)
 
         def step(write_view: WriteView) -> bytes:
@@ -87,10 +97,27 @@ class Participant:
 
         return self._run(step)
 
+    def _claim(self, attempt: Attempt, votes: Votes) -> Pending[bytes]:
+        key = tokens.key_of(attempt.token)
+        need_reads(self._executor, (), tokens.records_of(key, votes.invocation))
+        self._guard.check(key)
+        check_following_write(self._commit.space)
+
+        def step(write_view: WriteView) -> bytes:
+            lock, verdict = tokens.claim(attempt, votes, write_view)
+            self._executor.stage(lock)
+            if verdict.outcome is Outcome.IN_PROGRESS and (held := write_view.lock(key)):
+                # Recovery is patient with a claim, unless a retry waits for it.
+                if verdict.stamp > held.prepared_at + stamp_at(held.attempt.lock_seconds * 1000):
+                    self._commit.open.locks[key] = True
+            return _told(verdict)
+
+        return self._run(step)
+
     def decide(self, body: bytes) -> Pending[bytes]:
         attempt, requests, votes = messages.read_step(body)
         self._guard.check_held(attempt.primary)
-        actions = self._actions(requests, steps.records_of(attempt, votes.invocation))
+        actions = self._actions(requests, steps.records_of(attempt))
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
@@ -139,7 +166,7 @@ class Participant:
                 commit.answer_after(commit.collecting, b"")  # Only an awaited group is proposed.
                 raise MoreSteps
             resolution = self._end_lock(key, resolutions, write_view)
-            if resolution not in (None, ABORTED):
+            if resolution not in (None, ABORTED, CANCELLED):
                 has_committed = True
                 index_bytes += len(self._table().indexes) * INDEX_BYTES
             if resolution is not None and write_view.is_step_full():
@@ -158,7 +185,11 @@ class Participant:
         if lock is None:
             return None
         if (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
-            self._executor.stage(steps.finish(self._table(), lock, resolution, write_view))
+            if lock.effect is Effect.CLAIM:
+                writes = tokens.end_claim(lock, resolution, write_view.now)
+            else:
+                writes = steps.finish(self._table(), lock, resolution, write_view)
+            self._executor.stage(writes)
             self._finished_bytes += len(lock.image)
             self._queues.unlocked(self._commit, key)
         return resolution

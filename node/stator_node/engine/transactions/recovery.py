@@ -17,7 +17,7 @@ from functools import partial
 from stator_core.engine.transactions.messages import Finish
 from stator_core.model.formats import transaction_format as records
 from stator_core.model.formats.item_format import Damaged
-from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Lock
+from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Effect, Lock
 from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node import periodic
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
@@ -31,6 +31,7 @@ logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 0.2
 LOCK_SECONDS_MAX = 1.0
+CLAIM_SECONDS = 4.0  # A claim holds up no item, and its attempt may wait in `lock_queues.py`.
 BYTES_PER_FURTHER_SECOND = 4 * 1024 * 1024  # Small updates of large items lock up to 40 MB.
 DECISIONS_AT_ONCE_MAX = 1_000
 
@@ -110,7 +111,8 @@ class Recovery:
         for attempt, locks in held.items():
             further = sum(each.size for each in locks) // BYTES_PER_FURTHER_SECOND
             age = now - watched.since[attempt] - further
-            seconds = max(LOCK_SECONDS_MAX, locks[0].attempt.lock_seconds)
+            least = CLAIM_SECONDS if locks[0].effect is Effect.CLAIM else LOCK_SECONDS_MAX
+            seconds = max(least, locks[0].attempt.lock_seconds)
             # A lock loaded from the store has no known age. Aborting early costs only an attempt.
             is_old = taken_up[locks[0].item_key] or age >= seconds
             if is_old and attempt not in watched.busy:

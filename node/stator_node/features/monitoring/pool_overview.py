@@ -18,7 +18,7 @@ import orjson
 from stator_core.engine.partitions.descriptor import Role
 from stator_core.engine.placement.types import NodeState
 from stator_core.engine.scheduling import WorkClass
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.json_types import Members
 from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
 from stator_core.problems import PartProblem, Problem
@@ -215,7 +215,7 @@ def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partitio
         state = LACKS_COPY
     else:
         state = MOVING if len(descriptor.replicas) > COPIES else WHOLE
-    name = "" if descriptor.partition_id == SYSTEM_PARTITION else descriptor.table_name
+    name = "" if descriptor.table_identifier == SYSTEM_IDENTIFIER else descriptor.table_name
     name += DELETED_MARK if newest.table.status == DELETED else ""
     return Partition(name, state, newest, heard, sum(_heat(each) for each in heard))
 

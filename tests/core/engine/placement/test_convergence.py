@@ -43,7 +43,7 @@ class PlannerInTheWorld(RuleBasedStateMachine):
         self.order = random.Random(seed)
         self.table_identifiers = 0
         self.old: tuple[Specification, Observation] | None = None
-        self.create_table(partitions=2, pinned=False)
+        self.create_table(partitions=2)
 
     def node(self, pick: int) -> str:
         return sorted(self.world.machines)[pick % len(self.world.machines)]
@@ -156,13 +156,13 @@ class PlannerInTheWorld(RuleBasedStateMachine):
 
     # --------------------------------------------------------------------------------- tables
 
-    @rule(partitions=st.integers(1, 3), pinned=st.booleans())
-    def create_table(self, partitions: int, pinned: bool) -> None:
+    @rule(partitions=st.integers(1, 3))
+    def create_table(self, partitions: int) -> None:
         if len(self.world.tables) < 3:
             self.table_identifiers += 1
             key = self.table_identifiers
             self.world.tables[key] = TableSpecification(
-                f"Table{key}", key, "CREATING", pinned=pinned, partitions_on_creation=partitions
+                f"Table{key}", key, "CREATING", partitions_on_creation=partitions
             )
 
     @precondition(lambda self: self.world.tables)

@@ -99,12 +99,15 @@ def test_a_split_waits_for_the_existing_items_of_an_ended_stream() -> None:
     assert "existing items" in explain(world.specification(), owing, world.now)[0].text
 
 
-def test_a_pinned_table_is_not_split() -> None:
-    world, group = one_partition(pinned=True)
-    group.size_bytes = 20 * GIB
+def test_the_system_partition_sheds_its_tokens_when_they_come_at_the_rate_of_writes() -> None:
+    world, group = one_partition(tokens_start=3 << 62)
+    group.size_bytes, group.read_units = 20 * GIB, 999
+    assert (planned(world), texts(world)) == ((), [])
 
-    assert planned(world) == ()
-    assert texts(world) == ["should be split, but its table must lie in one partition"]
+    group.read_units = 1_000
+
+    (action,) = planned(world)
+    assert isinstance(action, SplitPartition) and action.at_hash == 3 << 62
 
 
 def test_a_partition_rests_between_two_splits() -> None:
@@ -204,13 +207,16 @@ def test_neighbours_whose_shards_are_read_stay_apart_and_where_they_are() -> Non
     assert planned(world) == ()
 
 
-def test_a_table_that_becomes_pinned_is_merged_whatever_its_heat() -> None:
-    world = PlannedCluster(SIX)
-    _, right = world.table("a1 b1 c1", "b1 c1 a1", pinned=True)
-    right.read_units = 2_000
+def test_the_tokens_partitions_merge_with_each_other_but_not_with_the_system_partition() -> None:
+    world = PlannedCluster(THREE)
+    _, first, second = world.table("a1 b1 c1", "b1 c1 a1", "c1 a1 b1", tokens_start=1)
 
     (action,) = planned(world)
     assert isinstance(action, MergePartitions)
+    assert (action.partition_id, action.right_id) == (
+        first.descriptor.partition_id,
+        second.descriptor.partition_id,
+    )
 
 
 def test_a_side_that_is_not_whole_waits_with_the_merge() -> None:

@@ -35,11 +35,9 @@ def texts(world: PlannedCluster) -> list[str]:
     return [r.text for r in explain(world.specification(), world.observation(), world.now)]
 
 
-def creating(machines: dict[str, str], partitions: int = 1, pinned: bool = False) -> PlannedCluster:
+def creating(machines: dict[str, str], partitions: int = 1) -> PlannedCluster:
     world = PlannedCluster(machines)
-    world.tables[1] = TableSpecification(
-        "Music", 1, "CREATING", pinned=pinned, partitions_on_creation=partitions
-    )
+    world.tables[1] = TableSpecification("Music", 1, "CREATING", partitions_on_creation=partitions)
     return world
 
 
@@ -84,10 +82,6 @@ def test_a_draining_node_comes_before_a_silent_one_whose_zone_has_a_replica():
     (created,) = (each for each in planned(world) if isinstance(each, CreatePartition))
 
     assert created.descriptor.node_ids == {"a1", "b1", "c1"}
-
-
-def test_a_pinned_table_is_made_in_one_partition() -> None:
-    assert len(planned(creating(THREE, partitions=4, pinned=True))) == 1
 
 
 def test_a_table_is_active_when_every_hash_has_a_leader() -> None:

@@ -71,6 +71,17 @@ def test_each_hash_goes_to_the_newest_whole_replica(case):
     assert steps_of(plan(surveys(*replicas)[::-1], ())) == expected
 
 
+@pytest.mark.parametrize("survivors, outcome", [(1, Outcome.RECOVERED), (0, Outcome.EMPTIED)])
+def test_lost_tokens_are_no_loss_of_the_control_store_and_need_nobodys_word(survivors, outcome):
+    system = [replica(node, 0, 0, 2, "abd", 2, SYSTEM) for node in "ad"]
+    tokens = [replica("a", 7, 2, 4, "abc", 2, SYSTEM)][:survivors]
+
+    planned = plan(surveys(*system, *tokens), ())
+
+    assert [(it.keyspace.name, it.outcome) for it in planned.losses] == [("stator:tokens", outcome)]
+    assert "control store" not in str(of_plan(planned, ()))
+
+
 def test_a_voter_that_has_destroyed_its_replica_is_no_part_of_a_majority():
     a, d, e = surveys(replica("a", on="abd"))
 

@@ -28,7 +28,7 @@ def test_a_conflict_is_charged_unless_it_is_with_the_same_token(token, is_charge
     trial = try_actions(OWN, [SimpleNamespace(key=KEY, table=active(create_body()))], write_view)
 
     assert [each["Code"] for each in trial.reasons] == ["TransactionConflict"]
-    assert (bool(charged), trial.twins) == (is_charged, [] if is_charged else [other])
+    assert (bool(charged), trial.has_twin) == (is_charged, not is_charged)
 
 
 def test_an_action_sees_the_partitions_tombstones(monkeypatch):

@@ -12,7 +12,7 @@ ATTEMPT = Attempt(steps.attempt_id(1, 7), b"the primary.")
 
 
 def test_messages_are_read_as_they_were_meant():
-    votes = Votes([{"away": 1}, None], [b"an anchor..."], 5, since=2**63 + 1)
+    votes = Votes([{"away": 1}, None], [b"an anchor..."], 5, called_at=2**63 + 1, is_replay=True)
     verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
     finishes = [messages.Finish(ATTEMPT.primary, ATTEMPT.id, 2**63 + 1)]
 

@@ -10,8 +10,15 @@ from stator_core.engine.partitions.partition import View
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
-from stator_core.engine.transactions.messages import ABORTED, NO_VOTES, UNDECIDED, Outcome, Votes
-from stator_core.errors import IdempotentParameterMismatchException, TransactionInProgressException
+from stator_core.engine.transactions.messages import (
+    ABORTED,
+    CANCELLED,
+    NO_VOTES,
+    UNDECIDED,
+    Outcome,
+    Votes,
+)
+from stator_core.errors import IdempotentParameterMismatchException
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
 from stator_core.model.formats.transaction_format import (
     DECISION,
@@ -87,10 +94,10 @@ def test_an_attempt_that_has_outslept_its_token_is_not_done_a_second_time():
     primary.write_view.now = 2 * steps.TOKEN_SPAN
     primary.write_view.stamp = itertools.count(primary.write_view.now).__next__
 
-    assert primary.do(steps.decide, asleep, [put()], NO_VOTES).outcome is Outcome.GIVEN_UP
+    assert primary.do(steps.decide, asleep, [put()], VOTES).outcome is Outcome.GIVEN_UP
 
 
-def test_without_a_token_only_an_attempt_with_locks_can_be_late():
+def test_only_an_attempt_with_locks_can_be_late():
     primary = Partition(steps.ATTEMPT_SPAN + 2)
 
     assert primary.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.GIVEN_UP
@@ -100,7 +107,12 @@ def test_without_a_token_only_an_attempt_with_locks_can_be_late():
 
 @pytest.mark.parametrize(
     "kind, resolution, stays",
-    [(ConditionCheck, 9, True), (DeleteItem, ABORTED, True), (DeleteItem, 9, False)],
+    [
+        (ConditionCheck, 9, True),
+        (DeleteItem, CANCELLED, True),
+        (DeleteItem, ABORTED, True),
+        (DeleteItem, 9, False),
+    ],
 )
 def test_an_item_is_held_until_its_resolution_comes(kind, resolution, stays):
     away = Partition()
@@ -194,23 +206,39 @@ def test_a_token_replays_its_answers_to_its_last_moment_and_only_for_the_same_re
         primary.do(steps.decide, WITH_TOKEN._replace(fingerprint=b"o" * 16), actions, Votes())
 
 
-@pytest.mark.parametrize("since, outcome", [(9, Outcome.OVERTAKEN), (10, Outcome.DONE)])
-def test_a_cancellation_stops_attempts_from_before_it(since, outcome):
-    primary = Partition(stamp=10)
-    primary.do(steps.decide, WITH_TOKEN, [put()], Votes(all_agree=False))
-    ((_, name),) = primary.stored
-    assert name in steps.records_of(WITH_TOKEN)
+def test_a_cancellation_is_a_decision_which_the_tokens_home_can_ask_for():
+    primary = Partition()
 
-    assert primary.do(steps.decide, WITH_TOKEN, [put()], Votes(since=since)).outcome is outcome
-    assert (("items", KEY) in primary.stored) == (outcome is Outcome.DONE)
+    primary.do(steps.decide, WITH_TOKEN, [put()], VOTES._replace(all_agree=False))
+
+    assert primary.do(steps.abort, WITH_TOKEN) == CANCELLED
+    assert ("items", KEY) not in primary.stored
+
+
+def test_a_replay_without_its_receipt_writes_nothing():
+    primary = Partition()
+
+    verdict = primary.do(steps.decide, WITH_TOKEN, [], Votes(all_agree=False, is_replay=True))
+
+    assert (verdict.outcome, primary.stored) == (Outcome.REPLAYED, {})
+
+
+def test_a_receipt_has_no_key_of_an_item():
+    primary, actions = Partition(), [put_with(ReturnItemCollectionMetrics="SIZE")]
+
+    first, replay = (primary.do(steps.decide, WITH_TOKEN, actions, Votes()) for _ in range(2))
+
+    assert "ItemCollectionMetrics" in first.answers[0]
+    assert replay.answers == [{}]
 
 
 def test_a_lock_stops_another_attempt_of_its_token_but_not_its_own():
     partition = Partition()
     for _ in range(2):
         assert partition.do(steps.prepare, WITH_TOKEN, [put()]).outcome is Outcome.DONE
-    with pytest.raises(TransactionInProgressException):
-        partition.do(steps.decide, WITH_TOKEN._replace(id=SECOND.id), [put()], Votes())
+    twin = WITH_TOKEN._replace(id=SECOND.id)
+    assert partition.do(steps.prepare, twin, [put()]).outcome is Outcome.WAIT
+    assert partition.do(steps.decide, twin, [put()], Votes()).outcome is Outcome.WAIT
 
 
 def test_a_condition_check_at_the_primary_leaves_its_item_alone():

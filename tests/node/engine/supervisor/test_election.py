@@ -52,7 +52,8 @@ class Pool:
         return [node for name, node in self.nodes.items() if name not in self.silent]
 
     def leaders_of(self, _identifier):
-        return self.has_leader
+        leader = SimpleNamespace(descriptor=SimpleNamespace(partition_id=0))
+        return [leader] if self.has_leader else []
 
     def begin(self, **surroundings):
         """Start an election, and return its task."""

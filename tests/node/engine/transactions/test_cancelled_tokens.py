@@ -1,6 +1,7 @@
 """A transaction whose retry was cancelled does not commit afterwards, and its token stays free."""
 
 import asyncio
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -26,16 +27,20 @@ async def test_a_decision_that_arrives_after_its_500_and_a_cancelled_retry_write
     send, clock = calls.send, calls.clock
     ahead = SimpleNamespace(monotonic=clock.monotonic, now=lambda: clock.now() + seconds_ahead)
 
-    def delay(*arguments, **options):
-        delayed.append(lambda: send(*arguments, **options))
-        if len(delayed) <= earlier_cancellations:  # This one only learns of the cancellation.
-            return delayed[-1]()
+    def delay(identifier, places, code, *rest, **options):
+        now = partial(send, identifier, places, code, *rest, **options)
+        if code is not OperationCode.DECIDE:
+            return now()
+        delayed.append(now)
         return failed(InternalServerError("no answer"))
 
     calls.send, calls.clock = delay, ahead
     with pytest.raises(InternalServerError):
         await cluster.write(GUARDED, **TOKEN)
     calls.send, calls.clock = send, clock
+    with pytest.raises(TransactionInProgressException):
+        await cluster.write(GUARDED, **TOKEN)
+    await cluster.until(cluster.is_at_rest)
     assert await codes_of(cluster.write(GUARDED, **TOKEN)) == ["ConditionalCheckFailed"]
     await cluster.write(put(HOME, n={"N": "5"}))
     await cluster.leader().kill()
@@ -46,15 +51,10 @@ async def test_a_decision_that_arrives_after_its_500_and_a_cancelled_retry_write
     assert await cluster.count(HOME) == 5
 
 
-@pytest.mark.parametrize(
-    "actions, step",
-    [((GUARDED,), OperationCode.DECIDE), ((GUARDED, add(AWAY)), OperationCode.PREPARE)],
-)
 @on_two_tables
-async def test_a_call_that_its_client_has_given_up_ends_with_the_cancelled_retry(
-    cluster, actions, step
-):
-    first = await cluster.stop_before(step, cluster.write(*actions, **TOKEN))
+async def test_a_call_that_its_client_has_given_up_ends_with_the_cancelled_retry(cluster):
+    actions = (GUARDED,)
+    first = await cluster.stop_before(OperationCode.PREPARE, cluster.write(*actions, **TOKEN))
     await asyncio.sleep(0.5)
     await codes_of(cluster.write(*actions, **TOKEN))
     await cluster.write(put(HOME, n={"N": "5"}))

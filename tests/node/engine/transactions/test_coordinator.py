@@ -44,7 +44,7 @@ async def test_items_of_one_partition_take_one_entry(cluster):
     log = cluster.leader().partitions[1].log
     before = log.applied
 
-    await cluster.write(add(HOME), add(HOME, "b"), ClientRequestToken="t")
+    await cluster.write(add(HOME), add(HOME, "b"))
     await asyncio.sleep(1)
 
     assert log.applied == before + 1
@@ -133,10 +133,11 @@ async def test_a_token_is_in_progress_and_then_replayed_by_the_next_leader(clust
 
 
 @on_two_tables
-async def test_of_two_calls_with_one_token_that_hold_each_others_items_the_first_writes(cluster):
+async def test_of_two_calls_with_one_token_that_hold_each_others_items_one_writes(cluster):
     await cluster.create_table("Third")
     actions, token = (*BOTH, add("Third")), {"ClientRequestToken": "t"}
-    first = await cluster.stop_before(OperationCode.PREPARE, cluster.write(*actions, **token))
+    first = cluster.write(*actions, **token)
+    await cluster.stop_before(OperationCode.PREPARE, first, skip=1)  # It has the claim.
     first_goes_on = cluster.go_on
     second = await cluster.stop_before(OperationCode.FINISH, cluster.write(*actions, **token))
 

@@ -14,7 +14,13 @@ from simulation.product.judge.copies import NotYet
 from simulation.product.steps.tables import unfinished
 from simulation.promise import PromiseBroken
 from stator_core.engine.quorum_recovery.record_kinds import RECORD_KINDS
-from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section, bounds, name_of
+from stator_core.engine.system_partition.records import (
+    SYSTEM_IDENTIFIER,
+    SYSTEM_PARTITION,
+    Section,
+    bounds,
+    name_of,
+)
 from stator_core.model.formats import transaction_format
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX
@@ -97,12 +103,14 @@ async def replicas_are_the_members(run, region):
         members = {each.node_id for each in leader.state.descriptor.replicas} & alive
         if members != holders.keys() or not len(zones) <= len(members) <= 3:
             raise NotYet(f"a replica is missing or left over: {where}: {leader.state.descriptor}")
-        if not (partition_id == SYSTEM_PARTITION or _is_needed(leader.state, tables, kept)):
+        if not _is_needed(leader.state, tables, kept):
             raise NotYet(f"a deleted table has replicas: {where}: {leader.state.table.name}")
 
 
 def _is_needed(state, names, kept_ids):
     table = state.table
+    if table.identifier == SYSTEM_IDENTIFIER:
+        return True
     if state.is_purged:  # Its own partitions keep its streams for a day.
         return table.latest_stream_label and not state.is_of_index
     if state.is_of_deleted:

@@ -25,6 +25,17 @@ async def split(scene):
     await scene.client.command(pool, "split", subject=str(partition["partition_id"]))
 
 
+@operation("pool", causes=("split", "election", "merge"))
+async def reshape_tokens(scene):
+    """Cut the client tokens' home off the system partition, or split or merge its partitions."""
+    for _ in range(scene.chance.randint(1, 3)):
+        own = (await scene.client.command(pool := scene.pool(), "status"))["tokens"]
+        subject = scene.one_of(own)["partition_id"] if own else SYSTEM_PARTITION
+        action = "merge" if len(own) > 1 and scene.maybe() else "split"
+        await scene.client.command(pool, action, subject=str(subject))
+        await asyncio.sleep(1)
+
+
 @operation("pool", causes=("split", "election", "delivery"), weight=0.3)
 async def split_after_a_streams_end(scene):
     """Split a table whose stream has ended before a trigger has sent its existing items."""

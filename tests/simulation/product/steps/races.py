@@ -23,6 +23,7 @@ DEFINITION = {
 }
 VALUES = tables.VIEWS  # They also serve as the names of attributes, and as the values of a tag.
 PAUSE_SECONDS = 0.02, 0.5  # between the first requests, and at most
+TOKEN_SECONDS = 120  # of its ten minutes, since clocks may be wrong
 DELAY_SECONDS = 1.0  # shorter than a node keeps a silent connection
 
 
@@ -186,6 +187,52 @@ async def _failure(run, gateway, body):
     except Failed as error:
         return str(error)
     return ""
+
+
+def _count(copy, key):
+    one = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+    return {"Update": {"TableName": copy.table.name, "Key": {"pk": {"S": key}}} | one}
+
+
+@operation(causes=("prepare", "commit"), weight=0.7)
+async def reuse_a_token(scene):
+    """Other requests race for one token. Then the winner is repeated after a table's recreation."""
+    run, region = scene.run, scene.region()
+    first, check = await _own_table(run, region)
+    second, _ = await _own_table(run, region)
+    began, keys = run.now, ("a", "b", "c")
+
+    async def transact(key):
+        body = {"TransactItems": [_count(first, key), _count(second, key)]}
+        body["ClientRequestToken"] = second.table.name
+        await asyncio.sleep(scene.chance.random() * scene.one_of((0, 0.005, 0.5)))
+        try:
+            await run.client.call(region, "TransactWriteItems", check=check, **body)
+        except Refused as error:
+            if "IdempotentParameterMismatch" not in str(error):
+                raise
+            return []
+        return [key]
+
+    async def check_counts(winners):
+        found = {it["pk"]["S"]: it["n"]["N"] for it in await second.scan(ConsistentRead=True)}
+        check()
+        if run.now > began + TOKEN_SECONDS:
+            raise Refused("the token may have expired")
+        if len(winners) != 1 or found != {winners[0]: "1"}:
+            raise PromiseBroken(f"a token does not count once: {winners} have written {found}")
+
+    answers = await asyncio.gather(*map(transact, keys), return_exceptions=True)
+    for error in (each for each in answers if isinstance(each, BaseException)):
+        raise error
+    if not (winners := [key for each in answers for key in each]) and run.faults:
+        raise Refused("each request has met the claim of another that a fault has aborted")
+    await check_counts(winners)
+    await _insist(first, "DeleteTable", {}, check)
+    await _insist(first, "CreateTable", DEFINITION, check)
+    await tables.until_active(first)
+    await check_counts(await transact(winners[0]))
+    run.counts["token repeated after a recreation"] += 1
 
 
 @fault("pool", "second gateway", weight=0.7)

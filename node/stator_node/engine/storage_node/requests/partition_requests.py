@@ -30,6 +30,7 @@ import orjson
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.engine.throttling import refusals
 from stator_core.engine.throttling.allowance import Limit
 from stator_core.engine.transactions.evaluation import ONGOING
@@ -483,6 +484,8 @@ def _awaits_regions(state: PartitionState, operation: int) -> bool:
     the present time it would replace the later writes that other Regions have.
     """
     if state.table.replication or not (state.is_unconfirmed or state.table.awaits_regions):
+        return False
+    if state.table.identifier == SYSTEM_IDENTIFIER:  # Nothing describes the tokens' home.
         return False
     is_of_items = not state.is_of_index and operation != OperationCode.READ_CHANGES
     return is_of_items and (operation in OF_CLIENTS or operation == OperationCode.FINISH)
