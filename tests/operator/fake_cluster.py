@@ -41,7 +41,7 @@ NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
 SETTINGS_AT_FIRST = {
     "/v1/teams": {},
     "/v1/quotas": {"bytes": {}, "exempt": []},
-    "/v1/deleted-tables": {"prefixes": []},
+    "/v1/deleted-tables": {},
 }
 
 
@@ -153,7 +153,6 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
         "quotas": {"settings": settings["/v1/quotas"], "exceeded": []},
         "deleted_tables": {
             "seconds": retention.get("seconds"),
-            "prefixes": retention["prefixes"],
             "bytes_by_node": {},
             "early_purges": {},
         },

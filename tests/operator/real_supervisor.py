@@ -35,7 +35,7 @@ from stator_node.features.operator_api.object_records import OperatorObjects
 from stator_node.features.operator_api.requests import OperatorRequests
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
-from stator_node.features.operator_api.team_tables import TeamTables
+from stator_node.features.operator_api.teams import Teams
 from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.pending import Pending
 from stator_operator import naming
@@ -70,6 +70,14 @@ LOOK_SECONDS = 0.02
 PATIENCE_SECONDS = 20.0
 
 
+def _teams(cluster: SmallCluster, specs: TableSpecs) -> Teams:
+    teams = Teams(cluster.store, cluster.catalog, cluster.tables)
+    teams.waiting_for = specs.holders.waiting_for
+    if cluster.archive_manager is not None:
+        specs.on_new_owner = cluster.archive_manager.follow_owner
+    return teams
+
+
 class RealSupervisor:
     """The supervisor of a small cluster, asked without a port. `is_away`: it does not answer."""
 
@@ -97,7 +105,7 @@ class RealSupervisor:
         self.operations = backups | self.asks.operations()
         self.operations["UpdateContinuousBackups"] = self.wanted.update_continuous_backups
         work = ClusterTableWork(cluster.catalog, cluster.view, cluster.supervisor)
-        self.teams = TeamTables(cluster.store, cluster.catalog, cluster.tables)
+        self.teams = _teams(cluster, self.wanted)
         tables = OperatorTables(
             cluster.catalog,
             cluster.view,
@@ -106,8 +114,7 @@ class RealSupervisor:
             self.wanted,
             self.asks,
             clock,
-            note_deletion=self.teams.note_deletion,
-            holders_of_deleted=self.teams.holders,
+            owner=self.teams.owner,
         )
         of_backups = OperatorBackups(backups, archive_manager, CALLER)
         others = cluster.tables.operations() | backups  # The audit's table needs no object here.

@@ -2968,8 +2968,8 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
                     tablePrefix:
                       type: string
-                      description: What the names of its tables begin with, such as `shop.`. The team
-                        also gets the retained tables and the backups that have this prefix.
+                      description: What the names of its new tables begin with, such as `shop.`. Existing
+                        tables and backups keep their owners.
                       minLength: 1
                       maxLength: 64
                       pattern: ^[a-zA-Z0-9][a-zA-Z0-9_.-]*$

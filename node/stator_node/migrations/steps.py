@@ -33,4 +33,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "jobs": "stator_node.migrations.feature_records:jobs",
     "table specs": "stator_node.migrations.table_specs:changes",
     "objects' triggers": "stator_node.migrations.object_triggers:changes",
+    "owners": "stator_node.migrations.owners:changes",
 }

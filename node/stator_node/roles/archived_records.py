@@ -23,6 +23,8 @@ class ArchivedRecords:
     count: Callable[[ByName], Mapping[str, int]]  # for people: by a plural noun
     # Why this pool cannot take these records, with the remedy. An archive may have none.
     obstacle: Callable[[ByName], str | None] = lambda _: None
+    # The owner that these records give a table of this name, if its description has none.
+    owner_of: Callable[[ByName, str], str | None] = lambda _records, _name: None
     is_secret: bool = False  # the pool key seals them
     # The text of each policy, after the name of its record.
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()

@@ -1,7 +1,8 @@
 """Builds a team's user, policies, key and Secret. Pure.
 
-The key reads and writes items, and changes no table, so it cannot get round the quota. All else is
-denied explicitly, because a team writes its tables' resource policies, which could allow it.
+The key reads and writes the items of the tables that the team owns. It changes no table, so it
+cannot get round the quota. All else is denied explicitly, because a team writes its tables'
+resource policies, which could allow it.
 """
 
 from __future__ import annotations
@@ -21,16 +22,16 @@ from stator_core.features.access.manifests.manifest import (
     Manifest,
 )
 from stator_core.features.triggers import dead_letters
-from stator_core.model.policies.documents import MANAGED_MAX
-from stator_core.model.policies.principal import TABLE_PREFIX_TAG
+from stator_core.model.policies.context import OWNER
+from stator_core.model.policies.principal import TABLE_PREFIX_TAG, TEAM_TAG
+from stator_core.model.tables.owner import FILTERED_OPERATIONS
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
-from stator_operator.teams.shares import Shares, Team
+from stator_operator.teams.shares import Team
 
 AUTHORITY: Final = "ca.crt"
 DEFAULT_REGION: Final = "us-east-1"
-_FRAME_CHARACTERS: Final = 100  # of a policy with one statement, apart from its resources
 _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 _WRITES: Final = """
     PutItem UpdateItem DeleteItem BatchWriteItem PartiQLInsert PartiQLUpdate PartiQLDelete
@@ -59,32 +60,42 @@ def key_id(team: Team) -> str:
     return f"TEAM{_digest(team)}"
 
 
-def manifests_of(team: Team, shares: Shares, secret_key: str, uid: str = "") -> list[Manifest]:
-    """Return the policies, the user and the key of a team.
+def manifests_of(
+    team: Team, secret_key: str, uid: str = "", audit_table: str | None = None
+) -> list[Manifest]:
+    """Return the policy, the user and the key of a team.
 
     `uid` is that of the StoragePool when the key was last seen in its Secret.
     """
-    user, own = user_name(team), _arn(f"{team.prefix}*")
+    user = user_name(team)
     statements: list[Object] = [
-        {"Effect": "Allow", "Action": _actions(_ALLOWED), "Resource": own},
+        {"Effect": "Allow", "Action": _actions(_ALLOWED), "Resource": _arn("*")},
         {"Effect": "Deny", "NotAction": _actions(_ALLOWED), "Resource": "*"},
-        {"Effect": "Deny", "Action": "*", "NotResource": own},
+        {
+            "Effect": "Deny",
+            "Action": "*",
+            "Resource": "*",
+            "Condition": {"Null": {OWNER: "false"}, "StringNotEquals": {OWNER: team.namespace}},
+        },
+        {  # That a table is missing, the team learns only of the names that it could create.
+            "Effect": "Deny",
+            "NotAction": _actions(" ".join(FILTERED_OPERATIONS)),
+            "NotResource": _arn(f"{team.prefix}*"),
+            "Condition": {"Null": {OWNER: "true"}},
+        },
         {
             "Effect": "Deny",
             "Action": _actions(_WRITES),
             "Resource": _arn(f"*{dead_letters.SUFFIX}"),
         },
     ]
-    policies = [_policy(user, statements)]
-    endings = "", "/*", f"{dead_letters.SUFFIX}*"
-    withheld = [_arn(name + ending) for name in shares.withheld(team) for ending in endings]
-    for number, arns in enumerate(_in_documents(withheld), 1):
-        denial = {"Effect": "Deny", "Action": "*", "Resource": arns}
-        policies.append(_policy(f"{user}+{number}", [denial]))
-    tags = {TABLE_PREFIX_TAG: team.prefix}
+    if audit_table is not None:  # The pool may have been given a table that the team had made.
+        arns = [_arn(audit_table), _arn(f"{audit_table}/*")]
+        statements.append({"Effect": "Deny", "Action": "*", "Resource": arns})
+    tags = {TABLE_PREFIX_TAG: team.prefix, TEAM_TAG: team.namespace}
     return [
-        *policies,
-        Manifest(USER, user, {"policies": [each.name for each in policies], "tags": tags}),
+        Manifest(POLICY, user, {"document": {"Version": "2012-10-17", "Statement": statements}}),
+        Manifest(USER, user, {"policies": [user], "tags": tags}),
         Manifest(KEY, user, {"user": user}, {KEY_ID: key_id(team), SECRET_KEY: secret_key}, uid),
     ]
 
@@ -110,17 +121,6 @@ def secret_entries(team: Team, pool: Object, secret_key: str, authority: str) ->
         # Only certificates are copied, in case somebody has put a private key beside them.
         AUTHORITY: "".join(f"{each}\n" for each in _CERTIFICATE.findall(authority)),
     }
-
-
-def _in_documents(arns: list[str]) -> list[list[str]]:
-    """Divide ARNs into groups that each fit into one policy."""
-    longest = max(map(len, arns), default=0) + len('"",')
-    count = (MANAGED_MAX - _FRAME_CHARACTERS) // longest
-    return [arns[first : first + count] for first in range(0, len(arns), count)]
-
-
-def _policy(name: str, statements: list[Object]) -> Manifest:
-    return Manifest(POLICY, name, {"document": {"Version": "2012-10-17", "Statement": statements}})
 
 
 def _actions(names: str) -> list[str]:

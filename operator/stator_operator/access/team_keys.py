@@ -65,18 +65,18 @@ class TeamKeys:
         return bool(lacks_secret) and bool(self._read.pop(namespace))
 
     async def manifests(self, pool: Object, past: Past | None) -> list[Manifest]:
-        """Bring the Secrets up to date, and return what to declare. Raises SupervisorAway."""
+        """Bring the Secrets up to date, and return what to declare."""
         teams, self._manifests = shares_of(pool).teams, {}
         uid = pool["metadata"]["uid"]
         if uid != self.pool_uid or (self._past is None and past is not None):
             self._read = {}
         self._past, self.pool_uid = past, uid
         await self._refresh(pool, teams)
-        shares = None
+        audit = pool["spec"].get("audit", {}).get("table")
         for name, read in list(self._read.items()):
             if read.secret_key:
-                shares, seen = shares or await self._sharing.shares(pool), read.former_uid or uid
-                self._manifests[name] = manifests_of(teams[name], shares, read.secret_key, seen)
+                seen = read.former_uid or uid
+                self._manifests[name] = manifests_of(teams[name], read.secret_key, seen, audit)
         return [each for of_team in self._manifests.values() for each in of_team]
 
     async def report(self, pool: Object, flaws: Mapping[Manifest, Flaw]) -> None:

@@ -2,17 +2,18 @@
 
 Whatever keeps a supervisor from doing what is asked is raised as Blocked. ApiError goes through.
 A pool is named as the object names it, so perhaps as NAMESPACE/NAME. Every request to a pool of
-another namespace passes `ask`, which refuses it unless all the tables that it names are the team's.
+another namespace passes `ask`, which refuses it unless the object's table is the team's. And `run`
+tells the pool to find only the team's backups.
 """
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from stator_core.model.tables.arn import parse_dated_arn
+from stator_core.model.tables.owner import FOR_TEAM
 from stator_operator import naming
 from stator_operator.backups.outcome import Blocked
 from stator_operator.kubernetes.api import KubernetesApi
@@ -95,15 +96,15 @@ class ReconcileContext:
     async def find_pool(self, pool: str) -> Object | None:
         return await self.observer.sharing.pool(naming.referenced_pool(pool, self.namespace))
 
-    async def any_pool(self, pool: str, *more_tables: str) -> Object:
-        """Return a pool, if this namespace may use the object's table and `more_tables` in it."""
+    async def any_pool(self, pool: str) -> Object:
+        """Return a pool, if this namespace may use the object's table in it."""
         body = await self.find_pool(pool)
         if body is None or is_ending(body):
             namespace, name = naming.referenced_pool(pool, self.namespace)
             raise Blocked("PoolUnknown", f"namespace {namespace} has no StoragePool {name}")
-        for table_name in (self.table_name, *more_tables) if self.is_shared(pool) else ():
+        if self.is_shared(pool):
             async with self._blocking(pool):
-                await self.observer.sharing.check(body, self.namespace, table_name)
+                await self.observer.sharing.check(body, self.namespace, self.table_name)
         return body
 
     def team(self, pool: Object) -> Team | None:
@@ -141,6 +142,8 @@ class ReconcileContext:
     async def run(self, pool: str, operation: str, body: Object, query: str = "") -> Object:
         """Run an operation in a pool, and return its answer as a client would get it."""
         await self.pool(pool)
+        if self.is_shared(pool):
+            body = body | {FOR_TEAM: self.namespace}
         return await self.ask(pool, "POST", path_of("operations", operation) + query, body)
 
     async def backups(self, pool: str) -> list[Object]:
@@ -163,7 +166,7 @@ class ReconcileContext:
 
     async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
         if self.is_shared(pool):
-            await self.any_pool(pool, *_sources(body or {}))
+            await self.any_pool(pool)
         address = await self.observer.supervisor(*naming.referenced_pool(pool, self.namespace))
         if address is None:
             raise await self._supervisor_away(pool)
@@ -212,13 +215,3 @@ class ReconcileContext:
         if (finalizer in present) != holds:
             wanted = [*present, finalizer] if holds else [it for it in present if it != finalizer]
             await self._api.merge_if_unchanged(body, {"metadata": {"finalizers": wanted}})
-
-
-def _sources(request: Object) -> Iterator[str]:
-    """Yield the tables that a request names besides the object's own. Raises Blocked."""
-    if "SourceTableName" in request:
-        yield request["SourceTableName"]
-    if "BackupArn" in request:
-        if (arn := parse_dated_arn(request["BackupArn"] or "", "backup")) is None:
-            raise Blocked("BackupUnknown", f"{request['BackupArn']} is not the ARN of a backup")
-        yield arn.table_name

@@ -1,7 +1,7 @@
-"""Finds whose a table is where its pool has no holder for it, as in 0.4.0 and earlier.
+"""Finds whose a table is where its pool has no owner for it, as in 0.4.0 and earlier.
 
 Those releases recorded only the uid of a table's object, and their archives not even that. The pool
-learns the namespace when the Table's spec is next sent. Until then no other team may take the name.
+records the owner when the Table's spec is next sent. Until then no other team may take the name.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class UnrecordedHolders:
         if not claims:
             return {}
         prefix = commonprefix([each["name"] for each in claims])  # noqa: RUF071 - they are no paths
-        usage = await self._sharing.usage(pool, prefix)
+        usage = await self._sharing.usage(pool, prefix=prefix)
 
         def holds(claim: Object) -> bool:
             """Return whether the claiming Table holds its table.

@@ -33,13 +33,12 @@ async def sync_deleted_tables(
     said = facts["deleted_tables"]
     seconds, purges = spec.get("keepDeletedSeconds"), said["early_purges"]
     listed, home = spec.get("teams", ()), found.body["metadata"]["namespace"]
-    prefixes = sorted(each["tablePrefix"] for each in listed)
     teams = {each["tablePrefix"]: each["namespace"] for each in listed if each["namespace"] != home}
     lacks_teams = facts["teams"] != teams
-    if not (purges or lacks_teams) and (said["seconds"], said["prefixes"]) == (seconds, prefixes):
+    if not (purges or lacks_teams) and said["seconds"] == seconds:
         return True
     await poster.post(found.body, (_announcement(*each) for each in purges.items()))
-    members = {"prefixes": prefixes, "announced": list(purges)}
+    members: dict[str, object] = {"announced": list(purges)}
     if seconds is not None:
         members["seconds"] = seconds
     try:

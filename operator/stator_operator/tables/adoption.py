@@ -68,9 +68,11 @@ class TableAdoption:
             return  # An object that names this pool would keep out the Table with `storage`.
         sharing, shares = self.observer.sharing, shares_of(pool)
         said = supervisor_entry(entry)
-        if shares.teams or said.is_held:
+        if shares.teams or said.may_be_of_team:
             shares = await sharing.shares(pool, entry["name"])
         namespace = shares.owner(entry["name"])
+        if namespace != shares.pool[0] and namespace not in shares.teams:
+            return
         is_wanted = namespace in (shares.pool[0], asked_by)
         if not is_wanted and not await sharing.has_joined(shares.pool, namespace):
             return

@@ -164,7 +164,7 @@ class _Change:
         owner = entry.object_uid
         if pool is None or any(each["metadata"]["uid"] == owner for each in found):
             return self._namespace
-        if not entry.is_held and not pool["spec"].get("teams"):
+        if not entry.may_be_of_team and not pool["spec"].get("teams"):
             return self._namespace
         shares = await sharing.shares(pool, name)
         namespace = shares.owner(name)
@@ -209,7 +209,7 @@ class _Change:
         try:
             await self._delete_object(body, entry)
             members = desired_state(table) | {"uid": entry.object_uid or table.uid}
-            await self._tell("DELETE", members | deletion_of(entry, table.namespace))
+            await self._tell("DELETE", members | deletion_of(entry))
         finally:
             self._observer.deleting.discard(table.uid)
 

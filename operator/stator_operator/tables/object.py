@@ -12,6 +12,7 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.holder import Holder
 from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
+from stator_core.model.tables.owner import POOL
 from stator_core.records import from_json
 from stator_operator import naming
 from stator_operator.kubernetes.applied import digest
@@ -124,6 +125,7 @@ class SupervisorEntry:
     last_check: Object | None = None
     is_deleting: bool = False  # It was asked for, and may not have begun.
     holder: Holder = field(default_factory=Holder)
+    owner: str | None = None  # `tables/owner.py`
 
     @property
     def table_id(self) -> str:
@@ -136,6 +138,11 @@ class SupervisorEntry:
     @property
     def is_held(self) -> bool:
         return self.object_uid is not None or bool(self.holder.name)
+
+    @property
+    def may_be_of_team(self) -> bool:
+        """Whether a team owns the table, or an object holds one that has no owner yet."""
+        return self.is_held if self.owner is None else self.owner != POOL
 
 
 def table_object(found: Object) -> TableObject:
@@ -201,6 +208,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         last_check=members.get("check"),
         is_deleting=known.get("deleting", False),
         holder=from_json(Holder, members["holder"]),
+        owner=members.get("owner"),
     )
 
 
@@ -209,9 +217,9 @@ def desired_state(table: TableObject) -> Object:
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
 
 
-def deletion_of(entry: SupervisorEntry, namespace: str = "") -> Object:
-    """Return the members that limit a DELETE to the table that was seen, and say whose it is."""
-    return {"table_id": entry.table_id, "namespace": namespace}
+def deletion_of(entry: SupervisorEntry) -> Object:
+    """Return the members that limit a DELETE to the table that was seen."""
+    return {"table_id": entry.table_id}
 
 
 def owning_table(pool: Object) -> str | None:

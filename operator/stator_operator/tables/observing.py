@@ -144,7 +144,7 @@ class TableObserver:
             self.sharing.credentials.get(table.pool_name, {}).get(table.namespace),
             may_take_pool=pool is not None and may_take(table, pool),
             earlier_pool=await self._earlier_pool(table) if lacks_own_pool else "",
-            has_foreign_prefix=by_prefix != table.namespace,
+            has_foreign_prefix=by_prefix != table.namespace and not table.is_of_team,
             may_be_renamed=may_be_renamed,
             may_be_unprotected=self.sole.may_be_unprotected(body),
         )
@@ -226,7 +226,7 @@ def _may_be_anothers(table: TableObject, pool: Object, entry: SupervisorEntry | 
         return True
     if entry is None or table.is_known_to_supervisor(entry):
         return False
-    return bool(pool["spec"].get("teams")) or entry.is_held
+    return bool(pool["spec"].get("teams")) or entry.may_be_of_team
 
 
 def _generation(body: Object | None) -> int:

@@ -53,7 +53,7 @@ class ObservedTable:
     credentials: Condition | None = None
     may_take_pool: bool = False  # from an earlier Table: see `own_pools.py`
     earlier_pool: str = ""  # where its table lies, if it has storage and lacks its pool
-    has_foreign_prefix: bool = False  # Without this object, the table would be a team's.
+    has_foreign_prefix: bool = False  # The pool's own table has a team's prefix.
     may_be_renamed: bool = False  # It was only just deleted, so a successor may be on its way.
     may_be_unprotected: bool = False  # Likewise, whoever deleted it may yet end its protection.
 
@@ -81,7 +81,7 @@ class DeleteTable:
 
 @dataclass(frozen=True, slots=True)
 class RetainTable:
-    """Tell the supervisor that the table stays. `releases`: it now goes with its prefix."""
+    """Tell the supervisor that the table stays. `releases`: it loses its owner."""
 
     releases: bool = False
 

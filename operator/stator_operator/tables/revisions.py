@@ -9,7 +9,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_core.features.operator_api.specs import losses
-from stator_core.features.operator_api.specs.holder import HOME, Claim, Holder, Origin
+from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
+from stator_core.model.tables.owner import POOL
 from stator_operator.kubernetes.applied import digest
 from stator_operator.pools.planning.actions import Waiting
 from stator_operator.tables.last_seen import LastSeen
@@ -79,7 +80,7 @@ def next_claim(
         origin = Origin.OUTDATED
     if table.accepted_loss == _loss_id(entry):
         origin = Origin.CONFIRMED
-    namespace = table.namespace if table.is_of_team else HOME
+    namespace = table.namespace if table.is_of_team else POOL
     claim = Claim(
         namespace, table.name, revision, table.digest, entry.table_id, origin, table.deletes
     )
@@ -130,7 +131,7 @@ def missing_table(table: TableObject, entry: SupervisorEntry) -> Waiting | None:
         return Waiting("TableMissing", f"{absent}: {remedy} set adoptionPolicy to AdoptOrCreate")
     holder, cause = entry.holder, "it has existed"
     lost = table.seen.table_id or table.table_id
-    if holder.table_id and holder.namespace == (table.namespace if table.is_of_team else HOME):
+    if holder.table_id and holder.namespace == (table.namespace if table.is_of_team else POOL):
         if holder.deleted_at is None and not entry.is_deleting:
             lost = holder.table_id
         elif holder.deleted_at and holder.name != table.name and not table.change_request_id:

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 
 from stator_core.features.operator_api.specs.holder import Claim
+from stator_core.model.tables.owner import FOR_TEAM
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound, Refused, WebhookFails
@@ -176,7 +177,7 @@ async def drop_table(
     assert entry is not None
     if table.deletes_backups and entry.description and not why_outdated(table, entry):
         await note(writer.api, found.body, replace(table.seen, backups_follow=True))
-    members = desired_state(table) | deletion_of(entry, table.namespace)
+    members = desired_state(table) | deletion_of(entry)
     members["is_final"] = not table.has_manifest
     return await _tell(writer, found, "DELETE", "tables", members)
 
@@ -184,9 +185,11 @@ async def drop_table(
 async def drop_backups(
     writer: Writer, found: TableObservation, evidence: BackupsFollowTable
 ) -> None:
-    members = {"table_id": evidence.table_id}
+    table, members = found.observed.table, {"table_id": evidence.table_id}
+    if table.is_of_team:
+        members[FOR_TEAM] = table.namespace
     await _tell(writer, found, "DELETE", "backups", members, reason_query(evidence))
-    name = found.observed.table.table_name
+    name = table.table_name
     logger.warning("the backups of table %s are deleted, because %s", name, evidence.reason)
 
 

@@ -1,8 +1,7 @@
-"""Divides a pool's table names among its own namespace and its teams. Pure.
+"""Decides which namespace may manage a table of a shared pool. Pure.
 
-A name belongs to the team whose prefix it has, and otherwise to the pool's namespace. The schema
-keeps prefixes from overlapping. As an exception, a table stays with the namespace whose Table
-manages it, so no change of the prefixes gives a table away until it is handed over.
+That is the table's recorded owner. A name without one is for the team whose prefix it has, and
+otherwise for the pool's namespace. The schema keeps prefixes from overlapping.
 """
 
 from __future__ import annotations
@@ -16,8 +15,7 @@ from stator_operator.kubernetes.kinds import Object, PoolName
 
 # The reasons of `Shares.check`. A deleted object that gets one goes, and leaves its data behind.
 NO_ACCESS = ("NamespaceNotAllowed", "PrefixMismatch", "NameInUse")
-# This annotation of a StoragePool lists the tables that go with their prefixes once their Tables
-# are gone.
+# This annotation of a StoragePool lists the tables that another namespace's Table may take over.
 RELEASED_ANNOTATION = "stator.dev/released-tables"
 
 
@@ -78,12 +76,12 @@ class Team:
 class Shares:
     """The division of a pool's table names among namespaces. `teams` are by namespace.
 
-    `holders` has the namespace of each table that belongs to another than its prefix says.
+    `owners` has the namespace that the pool has recorded for the tables that it was asked about.
     """
 
     pool: PoolName
     teams: Mapping[str, Team]
-    holders: Mapping[str, str] = field(default_factory=dict)
+    owners: Mapping[str, str] = field(default_factory=dict)
     released: frozenset[str] = frozenset()  # each is NAMESPACE or NAMESPACE/TABLE
 
     def team(self, namespace: str) -> Team | None:
@@ -98,8 +96,8 @@ class Shares:
 
     def owner(self, table_name: str) -> str:
         """Return the namespace that a name belongs to. Dead letters go with their table."""
-        if table_name in self.holders:
-            return self.holders[table_name]
+        if table_name in self.owners:
+            return self.owners[table_name]
         if table_name.endswith(dead_letters.SUFFIX):
             return self.owner(table_name.removesuffix(dead_letters.SUFFIX))
         for team in self.teams.values():
@@ -110,6 +108,8 @@ class Shares:
     def check(self, namespace: str, table_name: str) -> None:
         """Raise NotAllowed unless this namespace may manage a table of this name."""
         team, owner = self.team(namespace), self.owner(table_name)
+        if self.owners.get(table_name) == namespace:
+            return
         if team is not None and not table_name.startswith(team.prefix):
             raise NotAllowed(
                 "PrefixMismatch",
@@ -118,7 +118,7 @@ class Shares:
             )
         if owner != namespace:
             remedy = "use another name"
-            if table_name in self.holders:
+            if table_name in self.owners:
                 remedy += (
                     ", or have its Table there deleted with the deletionPolicy Retain. If that"
                     " Table is gone, have it applied again, or have the pool annotated"
@@ -130,19 +130,9 @@ class Shares:
     def is_released(self, namespace: str, table_name: str) -> bool:
         return not self.released.isdisjoint((namespace, f"{namespace}/{table_name}"))
 
-    def withheld(self, team: Team) -> list[str]:
-        """Return the tables of others that have the team's prefix, or whose dead letters do."""
-        shorter = (team.prefix[:length] for length in range(1, len(team.prefix)))
-        return sorted(
-            name
-            for name in {*self.holders, *shorter}
-            if dead_letters.table_name(name).startswith(team.prefix)
-            and self.owner(name) != team.namespace
-        )
-
 
 def shares_of(pool: Object) -> Shares:
-    """Return what a StoragePool's spec says. `Sharing.shares` adds the holders that Tables give."""
+    """Return what a StoragePool's spec says. `Sharing.shares` adds a table's owner."""
     spec, name = pool["spec"], (pool["metadata"]["namespace"], pool["metadata"]["name"])
     teams = {each["namespace"]: Team(name, each) for each in spec.get("teams", ())}
     teams.pop(name[0], None)

@@ -2,7 +2,7 @@
 
 The evidence is the pool's spec, Tables' specs and the supervisor's records. A status is never
 evidence, because a namespace's administrator may be able to write it. The supervisor is asked
-for its holders at every use, so nothing has to announce that one has changed.
+for a table's owner at every use, so nothing has to announce that one has changed.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
+    path_of,
 )
 from stator_operator.teams.quota import Usage, check_quota, check_restore
 from stator_operator.teams.shares import Shares, shares_of
@@ -45,7 +46,7 @@ class Sharing:
     ) -> None:
         self._pools, self.namespaces = pools, namespaces
         self._supervisor = supervisor or pools.supervisor
-        # The holders of which a pool has no record. `operator_process.py` sets it.
+        # The owners of which a pool has no record. `operator_process.py` sets it.
         self.unrecorded_holders: Callable[[Object], Awaitable[dict[str, str]]] = _no_holders
         self._locks: WeakValueDictionary[tuple[PoolName, str], asyncio.Lock] = WeakValueDictionary()
         # The state of each team's Secret, by pool and namespace. `access/team_keys.py` sets it.
@@ -69,12 +70,17 @@ class Sharing:
         """
         return self.serves(namespace) and bool(await self.tables(namespace, "/".join(pool)))
 
-    async def shares(self, pool: Object, table_name: str | None = None) -> Shares:
-        """Return who has which name now. With `table_name`, the answer is only about that one."""
+    async def shares(self, pool: Object, table_name: str) -> Shares:
+        """Return the pool's shares, with the present owner of this table."""
         of_spec = shares_of(pool)
-        holders = await self.unrecorded_holders(pool) | await self._recorded(of_spec, table_name)
-        holders = {name: it for name, it in holders.items() if of_spec.owner(name) != it}
-        return replace(of_spec, holders={**holders, **of_spec.holders})
+        owners = dict(await self.unrecorded_holders(pool))
+        said = await self._ask(of_spec.pool, path_of("owners", table_name))
+        if said["owner"] is not None:
+            owner = said["owner"] or of_spec.pool[0]
+            owners[table_name] = owner
+            if of_spec.is_released(owner, table_name):
+                del owners[table_name]
+        return replace(of_spec, owners={**owners, **of_spec.owners})
 
     async def check(self, pool: Object, namespace: str, table_name: str) -> None:
         """Raise NotAllowed unless the namespace may manage a table of this name."""
@@ -100,8 +106,7 @@ class Sharing:
             yield
             return
         async with self._locks.setdefault((team.pool, namespace), asyncio.Lock()):
-            shares, usage = await self.shares(pool), await self.usage(team.pool, team.prefix)
-            tables = {name: it for name, it in usage.items() if shares.owner(name) == namespace}
+            tables = await self.usage(team.pool, owner=namespace, prefix=team.prefix)
             key = body.get("SSESpecification", {}).get("KMSMasterKeyId")
             own = tables.get(body["TableName"])
             if source is None and (own is None or own["kms_key"] != key):
@@ -112,21 +117,16 @@ class Sharing:
                 check_restore(team, body, tables, source)
             yield
 
-    async def _recorded(self, shares: Shares, table_name: str | None) -> dict[str, str]:
-        """Return the namespace of each table as the pool has it, whether or not a Table exists."""
-        query = "" if table_name is None else f"?{urlencode({'table': table_name})}"
-        said = await self._ask(shares.pool, f"/v1/holders{query}")
-        holders = {name: it or shares.pool[0] for name, it in said["holders"].items()}
-        return {name: it for name, it in holders.items() if not shares.is_released(it, name)}
-
     async def tables(self, namespace: str | None, reference: str) -> list[Object]:
         """Return the table's name, namespace and uid of each Table that names a pool so."""
         fields = f"spec.pool={reference}"
         return await self._pools.api.items("Table", namespace, fields=fields, kept=_claim)
 
-    async def usage(self, pool: PoolName, prefix: str) -> dict[str, Usage]:
-        """Return the usage of the tables with this prefix."""
-        tables: dict[str, Usage] = (await self._ask(pool, f"/v1/usage?prefix={prefix}"))["tables"]
+    async def usage(self, pool: PoolName, **query: str) -> dict[str, Usage]:
+        """Return the usage of the tables of an `owner`, and of ownerless ones with a `prefix`."""
+        tables: dict[str, Usage] = (await self._ask(pool, f"/v1/usage?{urlencode(query)}"))[
+            "tables"
+        ]
         return tables
 
     async def _ask(self, pool: PoolName, path: str) -> Object:

@@ -56,7 +56,7 @@ def check_objects_stay_within_their_team(shop, search):
         copy = {"pool": TABLE["pool"], "tableName": f"{team.name}.Copy"}
         team.apply("Restore", "copy", source={"backupArn": arn}, **copy)
     search.apply("Table", "theirs", **TABLE, deletionPolicy="Delete")
-    search.until("restore", "copy", "Feasible", "PrefixMismatch")
+    search.until("restore", "copy", "Feasible", "Refused")
     search.until("table", "theirs", "Accepted", "PrefixMismatch")
     search("delete", "table", "theirs")
     restored = shop.until("restore", "copy", "Succeeded", "Completed")["status"]["table"]

@@ -15,6 +15,7 @@ async def test_no_team_takes_a_table_whose_spec_has_not_been_sent_again(kept, re
     await Namespace(kept, NAMESPACE).table("red.a")
     holders, sharing = kept.supervisor.wanted.holders, kept.observer.sharing
     holders.save("red.a", Holder(uid=holders.get("red.a").uid))
+    kept.cluster.tables.save(kept.cluster.catalog.tables["red.a"].changed(owner=None))
     set_teams(kept, team("red"))
     (pool,) = kept.server.of("StoragePool")
     await sharing.check(pool, "red", "red.a")
@@ -24,3 +25,21 @@ async def test_no_team_takes_a_table_whose_spec_has_not_been_sent_again(kept, re
     with pytest.raises(NotAllowed, match=f"belongs to namespace {NAMESPACE}"):
         await sharing.check(pool, "red", "red.a")
     await sharing.check(pool, "red", "red.b")
+
+
+@with_two_teams
+async def test_its_table_and_its_backups_get_their_owner_from_its_object(kept, red, blue):
+    await red.table("red.a")
+    holders, tables = kept.supervisor.wanted.holders, kept.cluster.catalog.tables
+    holders.save("red.a", Holder(uid=holders.get("red.a").uid))
+    kept.cluster.tables.save(tables["red.a"].changed(owner=None))
+    await kept.client("CreateBackup", TableName="red.a", BackupName="old")
+    assert not (await kept.client("ListBackups", StatorTeam="red"))["BackupSummaries"]
+
+    await red.table("red.a")
+
+    assert tables["red.a"].owner == "red"
+    (backup,) = (await kept.client("ListBackups", StatorTeam="red"))["BackupSummaries"]
+    await red.backup("red.a")
+    shown = await kept.client("DescribeBackup", BackupArn=backup["BackupArn"])
+    assert shown["BackupDescription"]["BackupDetails"]["BackupStatus"] == "AVAILABLE"

@@ -88,8 +88,6 @@ class Scene:
     async def ask(self, address, method, path, members, *, seconds):
         if self.trouble:
             raise self.trouble
-        if path == "/v1/holders":
-            return {"holders": {}}
         handler = put_access if method == "PUT" else partial(get_access, has_tls=True)
         access = partial(handler, self.book)
         handlers = self.records | {(method, "access", 1): access}

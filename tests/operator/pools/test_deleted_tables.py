@@ -8,7 +8,7 @@ from stator_operator.pools.supervisor_client import SupervisorAway
 class KeepingSupervisor(FakeSupervisor):
     def __init__(self, **purges):
         super().__init__()
-        self.said = {"seconds": None, "prefixes": None, "bytes_by_node": {}, "early_purges": purges}
+        self.said = {"seconds": None, "bytes_by_node": {}, "early_purges": purges}
         self.puts, self.teams = 0, {}
 
     async def ask(self, address, method, path, members=None, *, seconds=0.0):
@@ -23,7 +23,7 @@ class KeepingSupervisor(FakeSupervisor):
         self.puts += 1
         if self.puts == 1:
             raise SupervisorAway("the first request is lost")
-        self.said |= {"seconds": members.get("seconds"), "prefixes": members["prefixes"]}
+        self.said |= {"seconds": members.get("seconds")}
         for each in members["announced"]:
             del self.said["early_purges"][each]
         return {}
@@ -49,7 +49,7 @@ def test_the_period_changes_no_pod_and_reaches_only_a_supervisor_that_knows_it()
         await operators.until_rest()  # This supervisor fails the test for any but GET /v1/pool.
         await switch_to(operators, newer := KeepingSupervisor())
         await operators.once()
-        assert (newer.said["seconds"], newer.said["prefixes"], newer.puts) == (0, ["red."], 2)
+        assert (newer.said["seconds"], newer.puts) == (0, 2)
         assert newer.teams == {"red.": "red"}
         assert specs() == before
 

@@ -19,7 +19,3 @@ def test_a_team_has_the_names_with_its_prefix(name):
 )
 def test_the_pool_keeps_its_own_tables_whatever_they_begin_with(name):
     assert SHARES.owner(name) == "home"
-
-
-def test_those_are_withheld_from_the_teams_key():
-    assert SHARES.withheld(SHARES.teams["red"]) == ["red", "red.audit"]

@@ -20,7 +20,7 @@ from shared_pool import (
 from stator_core.errors import ValidationException
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
-from stator_operator.teams.shares import RELEASED_ANNOTATION, NotAllowed
+from stator_operator.teams.shares import NotAllowed
 from stator_operator.teams.sharing import Sharing
 from support.table_bodies import create_body
 from table_stories import annotate_as_told
@@ -38,6 +38,10 @@ async def as_administrator(kept, operation, **body):
     answer = kept.client(operation, **body)
     await kept.listener.once(NAMESPACE, POOL)
     return await answer
+
+
+def owners(kept):
+    return {name: table.owner for name, table in kept.cluster.catalog.tables.items()}
 
 
 def objects(kept):
@@ -84,7 +88,7 @@ async def test_a_withdrawal_deletes_nothing_and_gives_nothing_away(kept, red, bl
     set_teams(kept, team("blue", tablePrefix="re"))
     assert await blue.apply("Table", "red.a") == "NameInUse"
     source = {"pool": SHARED, "source": {"backupArn": arn}}
-    assert await blue.apply("Restore", "restored", "Feasible", **source) == "NameInUse"
+    assert await blue.apply("Restore", "restored", "Feasible", **source) == "Refused"
 
     await red.delete("Backup", "red.a")
     await red.delete("Table", "red.a")
@@ -107,21 +111,21 @@ async def test_an_older_table_with_the_prefix_is_handed_over_by_deleting_its_obj
     assert await red.apply("Table", "red.a") == "NameInUse"
     assert await red.apply("Table", "red.b") == await home.look("Table", "red.a") == "Accepted"
     await home.delete("Table", "red.a")
+    assert owners(kept)["red.a"] is None
     await red.table("red.a")
-    assert await items(kept, "red.a") == [ITEM]
+    assert (owners(kept)["red.a"], await items(kept, "red.a")) == ("red", [ITEM])
 
 
 @with_two_teams
 async def test_a_team_that_returns_gets_no_table_that_was_created_meanwhile(kept, red, blue):
-    pool = set_teams(kept, team("red"))
-    for _ in range(2):
-        await kept.observer.sharing.shares(pool)
+    await kept.supervisor.ask(None, "PUT", "/v1/teams", {"red.": "red"})
     set_teams(kept)
     await Namespace(kept, NAMESPACE).table("red.a")
 
-    shares = await kept.observer.sharing.shares(set_teams(kept, team("red")))
+    set_teams(kept, team("red"))
 
-    assert "red.a" in shares.withheld(shares.teams["red"])
+    assert owners(kept) == {"red.a": ""}
+    assert await red.apply("Table", "red.a") == "NameInUse"
 
 
 @with_two_teams
@@ -130,13 +134,12 @@ async def test_a_holder_counts_as_soon_as_the_supervisor_has_it(kept, red, blue)
     await sharing.check(pool, "red", "red.a")
 
     restored = {"red.a": {"namespace": "blue", "name": "a", "table_id": "1"}}
-    kept.supervisor.wanted.holders.archived({}.get).restore(restored)
+    kept.supervisor.wanted.holders.archived().restore(restored)
 
-    for name in ("red.a", "red.a.dead-letters"):
-        with pytest.raises(NotAllowed, match="belongs to namespace blue"):
-            await sharing.check(pool, "red", name)
-    shares = await sharing.shares(pool)
-    assert "red.a" in shares.withheld(shares.teams["red"])
+    with pytest.raises(NotAllowed, match="belongs to namespace blue"):
+        await sharing.check(pool, "red", "red.a")
+    await kept.cluster.execute("CreateTable", **create_body(TableName="red.a"))
+    assert owners(kept) == {"red.a": "blue"}
 
 
 @with_two_teams
@@ -150,10 +153,10 @@ async def test_no_spec_and_no_status_reaches_another_teams_backups(kept, red, bl
     blue.put("Backup", "blue.a", status | {"conditions": conditions}, **DELETE)
 
     for source, reason in (
-        ({"backupArn": arn}, "PrefixMismatch"),
-        ({"backup": "blue.a"}, "PrefixMismatch"),
-        ({"tableName": "red.a"}, "PrefixMismatch"),
-        ({"backupArn": "red.a"}, "BackupUnknown"),
+        ({"backupArn": arn}, "Refused"),
+        ({"backup": "blue.a"}, "Refused"),
+        ({"tableName": "red.a"}, "Refused"),
+        ({"backupArn": "red.a"}, "Refused"),
         ({"backupArn": arn.replace("red.a", "blue.a")}, "Refused"),
         ({"tableName": "blue.a", "tableId": table_id}, "Refused"),
     ):
@@ -161,7 +164,7 @@ async def test_no_spec_and_no_status_reaches_another_teams_backups(kept, red, bl
             await blue.apply("Restore", "blue.b", "Feasible", pool=SHARED, source=source) == reason
         )
     blue.put("Restore", "blue.c", status | {"conditions": conditions[:1]}, pool=SHARED)
-    assert await blue.look("Restore", "blue.c") == "PrefixMismatch"
+    assert await blue.look("Restore", "blue.c", "Feasible") == "Refused"
     assert await blue.apply("Restore", "blue.d", pool=SHARED, all=True) == "RestoreNotAllowed"
     source = {"pool": SHARED, "source": {"backupArn": arn}}
     assert await red.apply("Restore", "blue.e", "Feasible", **source) == "PrefixMismatch"
@@ -239,6 +242,7 @@ async def test_a_clients_change_goes_into_the_teams_object_but_carries_no_refuse
     await as_administrator(kept, "CreateTable", **create_body(TableName="red.a.dead-letters"))
     with pytest.raises(ValidationException, match="apply a Table there first"):
         await as_administrator(kept, "CreateTable", **create_body(TableName="blue.a"))
+    await kept.supervisor.ask(None, "PUT", "/v1/teams", {"red.": "red", "blue.": "blue"})
     for name in ("red.b", "blue.b", "plain"):
         await kept.cluster.execute("CreateTable", **create_body(TableName=name))
     await asyncio.sleep(2)
@@ -313,24 +317,46 @@ async def test_an_older_table_with_the_prefix_is_not_undeleted_into_the_team(kep
     await as_administrator(kept, "DeleteTable", TableName="red.b")
     await kept.cluster.until(lambda: len(kept.cluster.catalog.kept()) == 2)
 
-    for table in kept.cluster.catalog.kept():
-        with pytest.raises(ValidationException, match="without any team's prefix"):
-            kept.supervisor.teams.before_undeletion(table, table)
+    assert [table.owner for table in kept.cluster.catalog.kept()] == ["", ""]
 
 
 @with_two_teams
-async def test_a_deleted_tables_stream_is_withheld_from_the_team_of_its_prefix(kept, red, blue):
-    set_teams(kept)
-    home, stream = Namespace(kept, NAMESPACE), {"streamViewType": "NEW_IMAGE"}
-    await home.table("red.a", **DELETE, streamSpecification=stream | {"streamEnabled": True})
-    pool = set_teams(kept, team("red"))
-    await home.delete("Table", "red.a")
+async def test_a_reused_prefix_and_name_reach_nothing_of_the_former_team(kept, red, blue):
+    recovery = {"enabled": True, "recoveryPeriodInDays": 7}
+    await red.table("red.a", **DELETE, pointInTimeRecovery=recovery)
+    await kept.cluster.execute("PutItem", TableName="red.a", Item=ITEM)
+    await kept.cluster.execute("CreateTable", **create_body(TableName="red.a.dead-letters"))
+    arn, table_id = await red.backup("red.a"), kept.cluster.catalog.tables["red.a"].table_id
+    await red.delete("Table", "red.a")
+    assert owners(kept) == {"red.a.dead-letters": "red"}
+    set_teams(kept, team("red", tablePrefix="new."), team("blue", tablePrefix="red."))
+    await blue.table("red.a")
+    assert owners(kept) == {"red.a": "blue", "red.a.dead-letters": ""}
 
-    shares = await kept.observer.sharing.shares(pool)
-    assert "red.a" in shares.withheld(shares.teams["red"])
-    assert await red.apply("Table", "red.a") == "NameInUse"
-    annotate_as_told(pool, red.event("NameInUse"))
+    for source in {"backupArn": arn}, {"tableName": "red.a", "tableId": table_id}:
+        spec = {"pool": SHARED, "source": source}
+        assert await blue.apply("Restore", "red.b", "Feasible", **spec) == "Refused"
+        assert await red.apply("Restore", "new.a", "Feasible", **spec) == "Feasible"
+    await red.until("Restore", "new.a", "Succeeded", "Completed")
+    assert (owners(kept)["new.a"], await items(kept, "new.a")) == ("red", [ITEM])
+    assert await blue.backup("red.a") != arn
+    forged = {"table_id": table_id, "StatorTeam": "blue"}
+    await kept.supervisor.ask(None, "DELETE", "/v1/backups/red.a", forged)
+    await kept.client("DescribeBackup", BackupArn=arn)
+
+
+@with_two_teams
+async def test_a_team_keeps_its_tables_when_its_prefix_changes(kept, red, blue):
     await red.table("red.a")
+    changed = team("red", tablePrefix="new.", quota={"tables": 1})
+    set_teams(kept, changed, team("blue", tablePrefix="red."))
+
+    await red.table("red.a", **capped(5))
+    assert await red.apply("Table", "red.b") == "PrefixMismatch"
+    assert await red.apply("Table", "new.a") == "QuotaExceeded"
+    await red.delete("Table", "red.a")
+    assert await blue.apply("Table", "red.a") == "NameInUse"
+    assert owners(kept) == {"red.a": "red"}
 
 
 @with_two_teams
@@ -350,6 +376,7 @@ async def test_a_table_does_not_change_hands_while_its_object_is_lost(kept, red,
     lose(kept.server, "Table")
     annotate_as_told(kept.server.of("StoragePool")[0], red.event("NameInUse"))
     await red.table("red.a")
+    assert owners(kept) == {"red.a": "red"}
 
 
 @with_two_teams
@@ -366,11 +393,5 @@ async def test_deleting_an_older_table_with_the_prefix_gives_nothing_to_the_team
 
     for name in ("red.a", "red.b"):
         source = {"pool": SHARED, "source": {"tableName": name}}
-        assert await red.apply("Restore", f"{name}2", "Feasible", **source) == "NameInUse"
-
-    annotate_as_told(kept.server.of("StoragePool")[0], red.event("NameInUse"))
-    await red.table("red.b")
-    del kept.server.of("StoragePool")[0]["metadata"]["annotations"][RELEASED_ANNOTATION]
-    await red.table("red.b", **DELETE)
-    await red.delete("Table", "red.b")
-    await red.table("red.b")
+        assert await red.apply("Restore", f"{name}2", "Feasible", **source) == "Refused"
+        await red.table(name)

@@ -104,7 +104,7 @@ def put_trigger(pool, targets):
 def told_to_the_operator(pool):
     operator = operator_of(pool)
     facts = operator.ask("GET", "pool")
-    paths = "holders", "triggers", "objects?seen=2", f"objects/Backup/{TEAM}/pruned?seen=2"
+    paths = "triggers", "objects?seen=2", f"objects/Backup/{TEAM}/pruned?seen=2"
     return {
         **{path: operator.ask("GET", path) for path in paths},
         "holder": operator.ask("GET", f"tables/{SENT}")["holder"],

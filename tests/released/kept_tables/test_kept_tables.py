@@ -34,16 +34,25 @@ def test_all_is_there_and_goes_on(release, file, tmp_path):
         if isinstance(deployment, Pool):
             the_objects_go_on(deployment, expected)
         the_kept_table_comes_back(server, expected)
+        if isinstance(deployment, Pool):
+            assert owners(deployment, KEPT) == [recording.TEAM]
 
         deployment.settle()
         deployment.stop()
         deployment.verify(*deployment.key_flags())
 
 
+def owners(pool, *names):
+    return [recording.operator_of(pool).ask("GET", f"owners/{name}")["owner"] for name in names]
+
+
 def the_objects_go_on(pool, expected):
     then = expected["operator"]
+    holders = then.pop("holders")["holders"]
     assert answers.cut_to(then, recording.told_to_the_operator(pool)) == then
-    assert then["holders"]["holders"][KEPT] == recording.TEAM
+    assert holders[KEPT] == recording.TEAM
+    assert owners(pool, UNDELETED, RENAMED, SENT) == [recording.TEAM] * 3
+    assert owners(pool, "Debits") == [holders.get("Debits")]
     of_another_team = {"TableName": KEPT, "TargetTableName": "Kept"}
     refusal = answers.error_of(pool.server, "StatorUndeleteTable", **of_another_team)
     assert refusal == "ValidationException"

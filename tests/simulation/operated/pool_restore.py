@@ -7,7 +7,7 @@ from model import objects
 from simulation.operated import manifests
 from simulation.operated.judge import LOOK_SECONDS, SETTLE_SECONDS, key_in, require
 from simulation.operated.manifests import HELD, HOME, manifest
-from simulation.product.client import Failed, Refused
+from simulation.product.client import Failed
 from stator_operator import naming
 
 POOL = "own"
@@ -25,8 +25,7 @@ async def restore_pool(run):
     first["spec"]["adoptionPolicy"] = "Adopt"
     objects.apply_from_git(run.server, [key | {"metadata": name}, pool, first])
     await _until(run, "the team gets no key", lambda: _has_key(run))
-    await _until(run, "a pool is not restored", lambda: _is_restored(run, spec["teams"]))
-    _set_teams(run, spec["teams"])
+    await _until(run, "a pool is not restored", lambda: _is_restored(run))
     own = next(name for name, it in run.people.tables.items() if it.namespace == "red")
     await _until(run, "a team lacks its restored table", lambda: _reads(run, own))
 
@@ -58,17 +57,9 @@ async def _has_key(run):
     return False
 
 
-async def _is_restored(run, teams):
-    """Ask for the restore, and withdraw the team if a refusal says so."""
+async def _is_restored(run):
     try:
         answer = await run.ask("StatorRestoreAll", POOL, ClientToken="all", AllowEmpty=True)
-    except Failed as error:
-        if isinstance(error, Refused) and "spec.teams" in str(error):
-            _set_teams(run, [each for each in teams if each["namespace"] != "red"])
+    except Failed:
         return False
     return answer["Restore"]["Status"] == "COMPLETED"
-
-
-def _set_teams(run, teams):
-    pool = run.server.objects["storagepools", HOME, POOL]
-    run.server.put(pool | {"spec": pool["spec"] | {"teams": teams}})

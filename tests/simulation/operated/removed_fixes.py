@@ -32,10 +32,10 @@ FIXES = {
             "if not handler or 'objects' in request.path:",
         ),
     ),
-    "restore-hands-table-to-team": _fix(
+    "prefix-hands-table-to-team": _fix(
         "a table changes hands",
-        ("no own storage", "held table", ">restore_by_velero"),
-        ("operator_api/table_specs.py", "namespace=claim.namespace,", "namespace=None,"),
+        ("no own storage", "held table"),
+        ("teams/sharing.py", 'if said["owner"] is not None:', "if False:"),
     ),
     "restored-table-loses-own-pool": _fix(
         "NameTaken",

@@ -63,7 +63,6 @@ RECORD_KINDS: Final[dict[str, Reconciled | Setting | Harmless]] = {
     "archive-stores": Harmless("an older one only has the archive checked again"),
     "attribute-list": Harmless("an id follows from its names"),
     "dead-letters": Harmless("it names its table by id, and any other is refused"),
-    "deleted-by": Harmless("without it a table goes with its prefix, as its backups do"),
     "early-purge": Harmless("an Event is missed, or posted again"),
     "deletion": Harmless("its event is audited again, with the same id"),
     "key-away": Harmless("the key is tried again"),

@@ -6,11 +6,12 @@ Their bytes need no limit of their own: `planner.py` purges tables when a disk i
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
 from stator_core.model.evidence.purges import PurgeEvidence, over_bound
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 
 TABLES_MAX: Final = 1_000
@@ -38,11 +39,11 @@ def oldest_first(kept: Iterable[Kept]) -> list[Kept]:
     return sorted(kept, key=lambda each: (each.deleted, each.table.identifier))
 
 
-def beyond_limit(kept: Iterable[Kept], prefixes: Sequence[str], now: float) -> Purges:
+def beyond_limit(kept: Iterable[Kept], now: float) -> Purges:
     """Return the purges that leave `TABLES_MAX` tables, apart from those that are not counted yet.
 
-    Empty tables go first, and then the oldest of the team that keeps most. `prefixes` are those of
-    the teams, and all other tables count as one more team.
+    Empty tables go first, and then the oldest of the team that keeps most. The pool's own tables
+    count as one more team.
     """
     counted = [
         each
@@ -53,7 +54,7 @@ def beyond_limit(kept: Iterable[Kept], prefixes: Sequence[str], now: float) -> P
     by_team: defaultdict[str, list[Kept]] = defaultdict(list)
     for each in counted:
         if each.size_bytes:
-            by_team[next(filter(each.table.name.startswith, prefixes), "")].append(each)
+            by_team[each.table.owner or POOL].append(each)
     purges: Purges = {}
     while queue := empty or max(by_team.values(), key=len, default=[]):
         evidence = over_bound(queue[0].table, len(counted) - len(purges), TABLES_MAX)

@@ -24,14 +24,12 @@ NEGLIGIBLE_SHARE: Final = 0.01  # of what a disk still takes before it refuses w
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """What the planner knows of the kept tables and the disks. None means unknown.
+    """What the planner knows of the kept tables and the disks.
 
-    `prefixes` are those of the teams, and `disks` those that report now. `coming_bytes` is what
-    earlier purges will free, by node.
+    `disks` are those that report now. `coming_bytes` is what earlier purges will free, by node.
     """
 
     kept: Sequence[Kept]
-    prefixes: Sequence[str] | None
     now: float
     disks: Sequence[Disk] = ()
     coming_bytes: Mapping[str, int] = field(default_factory=dict)
@@ -40,9 +38,8 @@ class Observed:
 
 def early_purges(observed: Observed) -> Purges:
     plan = _Plan(observed)
-    if observed.prefixes is not None:
-        for kept, evidence in beyond_limit(observed.kept, observed.prefixes, observed.now).items():
-            plan.purge(kept, evidence)
+    for kept, evidence in beyond_limit(observed.kept, observed.now).items():
+        plan.purge(kept, evidence)
     for disk in observed.disks:
         if disk.is_nearly_full or not disk.is_draining:  # A drain makes room by itself.
             plan.relieve(disk)

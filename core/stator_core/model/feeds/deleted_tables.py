@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from stator_core.model.feeds.stream_shards import Shards
-from stator_core.model.tables.former import table_of_stream
+from stator_core.model.tables.former import former_of_stream, table_of_stream
 from stator_core.model.tables.table import Table
 
 
@@ -17,6 +17,22 @@ def holder_of_policy(deleted: Iterable[Table], name: str, stream_label: str) -> 
     """Return the table that has a policy for this stream, and was deleted under this name."""
     guarded = (each for each in deleted if each.policy_of(stream_label))
     return next((it for it in guarded if table_of_stream(it, stream_label).name == name), None)
+
+
+def holder_of_stream(
+    living: Table | None, deleted: Iterable[Table], name: str, stream_label: str
+) -> Table | None:
+    """Return the table that has had this stream, among all that have had its name.
+
+    They had the name one after another, so it is the first whose last label is not below this one.
+    """
+    by_last_label = {}
+    for table in (*deleted, living):
+        if table is not None:
+            then = former_of_stream(table, stream_label) or table
+            if then.name == name and (then.latest_stream_label or "") >= stream_label:
+                by_last_label[then.latest_stream_label or ""] = table
+    return by_last_label[min(by_last_label)] if by_last_label else None
 
 
 def names_with_policies(living: Iterable[Table], deleted: Iterable[Table]) -> set[str]:

@@ -25,6 +25,7 @@ SERVICE_NAMESPACE: Final = "application-autoscaling:service-namespace"
 SCALABLE_DIMENSION: Final = "application-autoscaling:scalable-dimension"
 ALARM_ACTIONS: Final = "cloudwatch:alarmactions"
 FUNCTION_ARN: Final = "lambda:functionarn"
+OWNER: Final = "stator:owner"  # of a table or stream; absent if there is no such table
 
 SOURCE_IP: Final = "aws:sourceip"
 USER_AGENT: Final = "aws:useragent"

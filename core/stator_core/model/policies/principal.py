@@ -14,6 +14,8 @@ from stator_core.model.policies.policy import Policy
 
 # A principal with this tag lists only the tables whose names begin with its value.
 TABLE_PREFIX_TAG: Final = "stator.dev/table-prefix"
+# One with this tag is a team's user. It lists what that namespace owns, whatever the names.
+TEAM_TAG: Final = "stator.dev/team"
 _OWN_KEYS: Final = frozenset(
     {"aws:username", keys.TOKEN_ISSUE_TIME, keys.MULTI_FACTOR, keys.SOURCE_IDENTITY}
 )

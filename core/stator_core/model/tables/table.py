@@ -260,6 +260,7 @@ class Table(Record):
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
     marks: dict[MarkKind, Mark] = field(default_factory=dict, hash=False)  # `replicas/marks.py`
+    owner: str | None = None  # `owner.py`
     has_guard: bool = False  # `guard.py`
     has_quota_mark: bool = False  # `storage_quota.py`
     limited_changes: tuple[LimitedChange, ...] = ()

@@ -205,6 +205,7 @@ class TableLifecycle:
         self.check_growth: Callable[[Table], None] = lambda _: None
         # Raises DynamoDBError while this caller may not make this table.
         self.check_creation: Callable[[Table, Caller], None] = lambda _table, _caller: None
+        self.owner_of_new: Callable[[str], str | None] = lambda _: None  # by the table's name
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may
@@ -410,7 +411,7 @@ class TableLifecycle:
             identifiers, str(machine.new_uuid()), self._clock.now(), caller.region, self.account
         )
         self.check_creation(table, caller)
-        table = self.keys.selected(table)
+        table = self.keys.selected(table.changed(owner=self.owner_of_new(table.name)))
         return Change(None, table, orjson.dumps(request.answer(table)))
 
     def _update(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:

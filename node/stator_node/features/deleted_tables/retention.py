@@ -10,7 +10,7 @@ import asyncio
 import contextlib
 import logging
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from stator_core.engine.scheduling import WorkClass
@@ -36,7 +36,6 @@ MEASURE_SECONDS: Final = 60.0
 
 class Retention:
     def __init__(self, role: ControlRole, space: Space) -> None:
-        self.prefixes: Sequence[str] | None = ()  # of the teams; None until an operator names them
         self.on_early_purge: Callable[[Table, PurgeEvidence], None] = lambda _table, _why: None
         self.measured: list[Kept] = []
         self.early_purges = 0
@@ -120,9 +119,7 @@ class Retention:
         disks = [each for each in self._disks if each.is_nearly_full or now >= self._patient_until]
         coming = {each.node: self._freeing[each.node].coming_bytes(each, now) for each in disks}
         kept = [each for each in self.measured if self._may_purge(each.table)]
-        observed = Observed(
-            kept, self.prefixes, self._role.clock.now(), disks, coming, space.unplaced()
-        )
+        observed = Observed(kept, self._role.clock.now(), disks, coming, space.unplaced())
         for each, evidence in early_purges(observed).items():
             if await self._purge(each.table, evidence):
                 text = "the deleted table %s was purged before its period ended: %s"

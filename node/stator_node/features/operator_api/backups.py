@@ -11,6 +11,7 @@ import orjson
 
 from stator_core.errors import BackupNotFoundException, DynamoDBError
 from stator_core.json_types import Members
+from stator_core.model.tables.owner import FOR_TEAM
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.operator_api.deletions import CHARACTERS_MAX
 from stator_node.features.operator_api.http_messages import (
@@ -56,11 +57,13 @@ class OperatorBackups:
 
     async def delete_of(self, request: OperatorRequest) -> Members:
         """Delete what people have backed up of this very table. Raises Refused."""
-        members = check_members(request.members, {"table_id": str}, frozenset({"table_id"}))
+        members = check_members(
+            request.members, {"table_id": str, FOR_TEAM: str}, frozenset({"table_id"})
+        )
         table_name, table_id = request.path[1], members["table_id"]
         reason = request.query.get("reason", "")
         try:
-            for backup in await self._backups(table_name):
+            for backup in await self._backups(table_name, members.get(FOR_TEAM)):
                 if backup["TableId"] == table_id:
                     with contextlib.suppress(BackupNotFoundException):
                         await self._answer(
@@ -71,9 +74,9 @@ class OperatorBackups:
             raise Refused(HTTPStatus.CONFLICT, "Deleting", text) from None
         return {}
 
-    async def _backups(self, table_name: str) -> list[Members]:
+    async def _backups(self, table_name: str, team: str | None) -> list[Members]:
         found: list[Members] = []
-        asked = {"TableName": table_name, "BackupType": "USER"}
+        asked = {"TableName": table_name, "BackupType": "USER"} | ({FOR_TEAM: team} if team else {})
         while True:
             page = await self._answer("ListBackups", asked)
             found += page["BackupSummaries"]

@@ -1,7 +1,6 @@
-"""Takes a pool's period and teams from the operator, and tells it of early purges for its Events.
+"""Takes a pool's period from the operator, and tells it of early purges for its Events.
 
-The period is recorded, so that it holds from a new supervisor's first deletion on. The teams are
-not, because an outdated list could evict a team's tables.
+The period is recorded, so that it holds from a new supervisor's first deletion on.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ class OperatorDeletedTables:
         self._keeping, self._retention = keeping, keeping.retention
         self._settings = Records(role.store, "retention", role.life.storage_failed)
         self._purges = Records(role.store, "early-purge", role.life.storage_failed)  # by TableId
-        self._retention.prefixes, self._retention.on_early_purge = None, self._record_purge
+        self._retention.on_early_purge = self._record_purge
         keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
 
     def reconcile(self, rewind: Rewind) -> None:
@@ -51,22 +50,20 @@ class OperatorDeletedTables:
         return {
             "deleted_tables": {
                 "seconds": self._keeping.pool_seconds,
-                "prefixes": self._retention.prefixes,
                 "bytes_by_node": dict(by_node),
                 "early_purges": dict(self._purges),
             }
         }
 
     async def put(self, request: OperatorRequest) -> Members:
-        known = {"seconds": int, "prefixes": list, "announced": list}
-        members = check_members(request.members, known, frozenset({"prefixes", "announced"}))
+        known = {"seconds": int, "announced": list}
+        members = check_members(request.members, known, frozenset({"announced"}))
         if not 0 <= members.get("seconds", 0) <= KEPT_SECONDS_MAX:
             raise malformed(f"seconds is no number from 0 to {KEPT_SECONDS_MAX}")
-        if not all(isinstance(each, str) for each in members["prefixes"] + members["announced"]):
-            raise malformed("prefixes and announced are lists of strings")
+        if not all(isinstance(each, str) for each in members["announced"]):
+            raise malformed("announced is a list of strings")
         self._set_period(members.get("seconds"))
         self._purges.save({each: None for each in members["announced"] if each in self._purges})
-        self._retention.prefixes = members["prefixes"]
         return {}
 
     def _set_period(self, seconds: int | None) -> None:

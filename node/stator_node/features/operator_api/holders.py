@@ -8,12 +8,10 @@ so that the object's renamed successor does not start empty. And the archive has
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 from typing import Final
 
-from stator_core.features.operator_api.specs.holder import HOME, Holder
+from stator_core.features.operator_api.specs.holder import Holder
 from stator_core.json_types import Members
 from stator_core.records import Record, from_json, to_json
 from stator_node.engine.storage.records import Records
@@ -53,17 +51,10 @@ class Holders:
         holder = from_json(Holder, members)
         return Holder() if self._has_expired(name, holder) else holder
 
-    def namespaces(self, table_name: str | None = None) -> dict[str, str]:
-        """Return the namespace that holds each table.
-
-        That includes a deleted one that is not yet gone, and one that a pool's restore is to bring.
-        `table_name` leaves only the names that it begins with, as dead letters do with their table.
-        """
-        names = *self._catalog.tables, *(each.name for each in self._catalog.deleted.values())
-        restored = (name for name, each in self._records.items() if not each["uid"])
-        asked = (it for it in (*names, *restored) if (table_name or it).startswith(it))
-        found = {name: self.get(name).namespace for name in asked}
-        return {name: each for name, each in found.items() if each is not None}
+    def waiting_for(self, name: str) -> str | None:
+        """Return the namespace of the object that wants this table, or had it in the archive."""
+        holder = self.get(name)
+        return holder.namespace if holder.deleted_at is None else None
 
     def specs(self) -> dict[str, TableSpec]:
         stored = {name: self._stored_spec(name) for name in self._records}
@@ -84,10 +75,8 @@ class Holders:
             self._records.save({name: None})
             self._offered = None
 
-    def archived(self, team_of: Callable[[str], str | None]) -> ArchivedRecords:
-        """`team_of` gives the namespace whose prefix a table has in this pool."""
-        obstacle = partial(_foreign_prefix, team_of)
-        return ArchivedRecords(self._offer, self._restore, lambda _: {}, obstacle=obstacle)
+    def archived(self) -> ArchivedRecords:
+        return ArchivedRecords(self._offer, self._restore, lambda _: {}, owner_of=_namespace_in)
 
     def _stored_spec(self, name: str) -> Members | None:
         return self._records.get(name, {}).get("spec")
@@ -118,8 +107,8 @@ class Holders:
         if self._offered is None:
             self._offered = {
                 name: {it: self._records[name][it] for it in ("namespace", "name", "table_id")}
-                for name in self.namespaces()
-                if name in self._catalog.tables
+                for name in self._catalog.tables
+                if self.get(name).namespace is not None
             }
         return self._offered
 
@@ -134,16 +123,5 @@ class Holders:
         self._offered = None
 
 
-def _foreign_prefix(team_of: Callable[[str], str | None], archived: ByName) -> str | None:
-    """Return why a restore would open a table to a team that only has its prefix.
-
-    The team's key may work already, and its Deny for that table would come only after the table.
-    """
-    for name, each in sorted(archived.items()):
-        if (team := team_of(name)) not in (None, each["namespace"]):
-            owner = "the pool's own" if each["namespace"] == HOME else each["namespace"]
-            return (
-                f"Table {name} has the prefix of the team {team}, but belongs to another namespace "
-                f"({owner}): take that team out of spec.teams until the restore has ended"
-            )
-    return None
+def _namespace_in(archived: ByName, name: str) -> str | None:
+    return from_json(Holder, archived.get(name, {})).namespace

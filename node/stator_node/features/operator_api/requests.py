@@ -11,11 +11,10 @@
                                 "claim" is a `Claim` of `specs/holder.py`
     DELETE  /v1/tables/TABLE    {"uid", "generation", "table", "table_id"}: its object wants it to
                                 go, with all items; where "table" is protected it stays
-    GET     /v1/holders         the namespace that holds each table, which is "" for the pool's;
-                                ?table=NAME may leave out those that do not bear on NAME
+    GET     /v1/owners/TABLE    {"owner"} of that table: a namespace, "" for the pool's, or null
     PUT     /v1/holders/TABLE   {"global_table"}: which spec of its GlobalTable is carried out
     DELETE  /v1/holders/TABLE   {"uid", "releases"}: its object goes, and the table stays
-    GET     /v1/usage?prefix=P  what a team's quota counts of each table with that prefix
+    GET     /v1/usage?owner=NS&prefix=P  what a team's quota counts of each of its tables
     GET     /v1/asks?wait=20    clients' changes of tables, as soon as any wait, or after 20 s none
     DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
     PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
@@ -23,11 +22,11 @@
     POST    /v1/deletions       {"volume", "uid", "evidence", "reason"}: log and audit its deletion
     PUT     /v1/format-level    {"level"}: finalize the upgrade, unless an old process may still run
                                 ?audit=SINK&object=NAME has it recorded
-    PUT     /v1/deleted-tables  {"seconds", "prefixes", "announced"}: the pool's period, its teams,
-                                and the early purges of /v1/pool that have their Events
-    PUT     /v1/teams           {PREFIX: NAMESPACE}: whose names an undeleted table may take
+    PUT     /v1/deleted-tables  {"seconds", "announced"}: the pool's period, and the early purges
+                                of /v1/pool that have their Events
+    PUT     /v1/teams           {PREFIX: NAMESPACE}: who owns a new table that has no object
     POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
-    DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
+    DELETE  /v1/backups/TABLE   {"table_id", "StatorTeam"}: the backups of that table are to go
                                 Both take ?reason=TEXT for the audit
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T
     POST    /v1/exports         {"request", "object", "audit"}: ExportTableToPointInTime, recorded
@@ -159,7 +158,7 @@ class OperatorRequests:
                 ("GET", "tables", 2): tables.get,
                 ("PUT", "tables", 2): tables.put,
                 ("DELETE", "tables", 2): tables.delete,
-                ("GET", "holders", 1): tables.list_holders,
+                ("GET", "owners", 2): tables.get_owner,
                 ("PUT", "holders", 2): tables.note_global_table,
                 ("DELETE", "holders", 2): tables.retain,
                 ("GET", "usage", 1): tables.usage,

@@ -10,7 +10,7 @@ letters and a restore that has begun.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from stator_core.engine.partitions.descriptor import gaps_between
@@ -19,7 +19,6 @@ from stator_core.errors import LimitExceededException
 from stator_core.exposition import Family
 from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Members
-from stator_core.model.tables.status import SCRATCH
 from stator_core.model.tables.storage_quota import quota_message
 from stator_core.model.tables.table import Table
 from stator_node import periodic
@@ -51,15 +50,12 @@ class StorageQuotas:
         life: TableLifecycle,
         view: ClusterView,
         clock: Clock,
-        owner_of: Callable[[str], str | None],
     ) -> None:
-        """`owner_of` gives the namespace that a table name belongs to."""
         self._catalog, self._life, self._view, self._clock = catalog, life, view, clock
-        self._owner_of = owner_of
         self._records = Records(store, "quotas", life.storage_failed)
         self._used: dict[str, int] = {}  # by namespace
         self._uncounted_since: dict[str, float] = {}  # likewise
-        marked = (each.name for each in catalog.tables.values() if each.is_over_quota)
+        marked = (each for each in catalog.tables.values() if each.is_over_quota)
         self._exceeded = set(filter(None, map(self._team_of, marked)))
         life.check_growth = self._check_growth
 
@@ -71,7 +67,7 @@ class StorageQuotas:
     async def put(self, request: OperatorRequest) -> Members:
         """Store the teams' quotas.
 
-        `exempt` names the pool's own tables, whatever their prefix. Raises StorageFailed.
+        `exempt` names the tables that no quota may stop. Raises StorageFailed.
         """
         members = check_members(request.members, _PUT, frozenset(_PUT))
         if not all(type(each) is int and each >= 0 for each in members["bytes"].values()):
@@ -98,23 +94,22 @@ class StorageQuotas:
                 await self._mark()
 
     def _check_growth(self, table: Table) -> None:
-        if self._is_refused(table.name):
+        if self._is_refused(table):
             raise LimitExceededException(quota_message(table.name))
 
-    def _is_refused(self, name: str) -> bool:
-        is_exceeded = bool(self._exceeded) and self._team_of(name) in self._exceeded
-        return is_exceeded and not name.endswith(dead_letters.SUFFIX)
+    def _is_refused(self, table: Table) -> bool:
+        is_exceeded = self._team_of(table) in self._exceeded
+        return is_exceeded and not table.name.endswith(dead_letters.SUFFIX)
 
-    def _team_of(self, name: str) -> str | None:
-        is_exempt = name in self._settings["exempt"] or name.startswith(SCRATCH)
-        return None if is_exempt else self._owner_of(name)
+    def _team_of(self, table: Table) -> str | None:
+        return None if table.name in self._settings["exempt"] else table.owner
 
     async def _measure(self) -> None:
         limits, now = self._settings["bytes"], self._clock.monotonic()
         used, uncounted = dict.fromkeys(limits, 0), set[str]()
         for table in self._catalog.selected(None) if limits else ():
             await running_scheduler().give_way(WorkClass.PAGES)
-            if (team := self._team_of(table.name)) is not None and team in limits:
+            if (team := self._team_of(table)) is not None and team in limits:
                 counted = self._view.statistics(table)
                 used[team] += sum(each.size_bytes for each in counted.indexes.values())
                 used[team] += counted.size_bytes
@@ -137,7 +132,8 @@ class StorageQuotas:
         for name in list(self._catalog.tables):
             if self._exceeded:
                 await running_scheduler().give_way(WorkClass.PAGES)
-            table, is_refused = self._catalog.visible(name), self._is_refused(name)
+            table = self._catalog.visible(name)
+            is_refused = table is not None and self._is_refused(table)
             if table is not None and table.is_served and table.is_over_quota != is_refused:
                 self._life.save(table.changed(has_quota_mark=is_refused))
                 await running_scheduler().give_way(WorkClass.PAGES)

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
@@ -34,9 +34,11 @@ from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
+from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Members
 from stator_core.model.replicas.marks import NOT_DELETED
 from stator_core.model.tables.encryption import named_key
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
@@ -110,6 +112,7 @@ class TableSpecs:
         self._progress: dict[str, Progress] = {}
         self._look_at: dict[str, float] = {}  # monotonic: when each that is not settled is due
         self._delete_until: dict[str, float] = {}  # monotonic
+        self.on_new_owner: Callable[[Table], None] = lambda _: None
         self.holders = Holders(Records(store, "holder", tables.storage_failed), catalog, clock)
         for name, spec in self.holders.specs().items():
             self._remember(name, spec)
@@ -194,6 +197,9 @@ class TableSpecs:
         if present and present.undeletions and is_new:
             self._check_nothing_dropped(desired, present)
         body, withheld = self._without_losses(wanted.body, desired, claim)
+        if present is not None and (is_new or present.owner is None):
+            self._take_over(present, claim)
+        self._withdraw_dead_letters(name, claim.namespace)
         wanted = replace(wanted, body=body)
         is_spared = losses.DELETION in withheld
         holder = Holder(
@@ -236,14 +242,16 @@ class TableSpecs:
     def retain(self, name: str, uid: str, *, releases: bool) -> None:
         """Keep the table of an object that is being deleted. Raises StorageFailed.
 
-        The new revision outdates every copy of it. If it `releases` the table, that goes with its
-        prefix from now on.
+        The new revision outdates every copy of it. If it `releases` the table, that has no owner
+        until another object takes it over.
         """
         known, present = self._wanted.get(name), self._catalog.visible(name)
         if not known or known.uid != uid or not present or present.shown_status == "DELETING":
             return
         if known.deleting:
             self._cancel_deletion(present)
+        if releases:
+            self._set_owner(present, None)
         holder = self.holders.get(name)
         holder = replace(holder, uid=uid, revision=holder.revision + 1, digest="", deletes=0)
         self.holders.save(name, replace(holder, namespace=None) if releases else holder)
@@ -267,6 +275,11 @@ class TableSpecs:
         """Return a reason and a message about a table's auto scaling, if there are any."""
         desired = self._desired.get(name)
         return self._scaling.state(desired) if self._scaling and desired else None
+
+    def owner_of(self, name: str) -> str | None:
+        """Return the owner of a table, or the namespace of a spec that is yet to create it."""
+        table = self._catalog.visible(name)
+        return self.holders.waiting_for(name) if table is None else table.owner
 
     def usage(self, name: str) -> Members | None:
         """Return the units of a table and of its spec, or None if there is neither."""
@@ -390,6 +403,27 @@ class TableSpecs:
             self._tables.check_creation(table, self._caller)
         except DynamoDBError as error:
             raise Refused(HTTPStatus.CONFLICT, "Postponed", error.message or "") from None
+
+    def _take_over(self, table: Table, claim: Claim) -> None:
+        """Make the claim's namespace the owner, if the operator has allowed it this very table."""
+        if table.owner == claim.namespace:
+            return
+        if table.owner is None or table.table_id == claim.table_id:
+            self._set_owner(table, claim.namespace)
+        else:
+            message = f"another namespace has just created table {table.name}"
+            raise Refused(HTTPStatus.CONFLICT, "NameInUse", message)
+
+    def _withdraw_dead_letters(self, source: str, owner: str) -> None:
+        """Give the pool the dead letters of another team, before they get items of this owner."""
+        letters = self._catalog.visible(dead_letters.table_name(source))
+        if letters is not None and letters.owner not in (None, POOL, owner):
+            self._set_owner(letters, POOL)
+
+    def _set_owner(self, table: Table, owner: str | None) -> None:
+        logger.info("the owner of table %s changes from %r to %r", table.name, table.owner, owner)
+        self.on_new_owner(table := table.changed(owner=owner))  # first, as a repeat does both
+        self._tables.save(table)
 
     def _bind(self, name: str, present: Table | None) -> bool:
         """Note the id of a new table. Return whether the spec is meant for what has the name."""

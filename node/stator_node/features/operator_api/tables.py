@@ -52,7 +52,6 @@ _DELETE = {
     "generation": int,
     "table": dict,
     "table_id": str,
-    "namespace": str,
     "is_final": bool,
     "ask": str,
 }
@@ -71,8 +70,7 @@ class OperatorTables:
     asks: ChangeRequests
     clock: Clock
     last_check: Callable[[Table], tuple[float, str] | None] = lambda _: None
-    note_deletion: Callable[[Table, str], None] = lambda _table, _namespace: None
-    holders_of_deleted: Callable[[float], dict[str, str]] = lambda _now: {}
+    owner: Callable[[str], str | None] = lambda _: None  # `Teams.owner`
 
     async def list_tables(self, request: OperatorRequest) -> Members:
         """List the tables that exist or have a spec, or only those that no object has named."""
@@ -110,12 +108,16 @@ class OperatorTables:
         return self._entry(name, self._partition_counts(name))
 
     async def usage(self, request: OperatorRequest) -> Members:
-        """Return what a team's quota counts of the tables that exist or have a spec."""
-        if set(request.query) - {"prefix"}:
-            raise malformed("the query is prefix=PREFIX, or there is none")
-        prefix, tables = request.query.get("prefix", ""), {}
+        """Return what a team's quota counts of the tables that exist or have a spec.
+
+        Those are the tables of `owner`, and those with `prefix` that it may yet take over.
+        """
+        if set(request.query) - {"prefix", "owner"}:
+            raise malformed("the query may have prefix=PREFIX and owner=NAMESPACE")
+        prefix, owner, tables = request.query.get("prefix", ""), request.query.get("owner"), {}
         for name in sorted({*self.catalog.tables, *self.wanted.names()}):
-            if name.startswith(prefix):
+            recorded = None if owner is None else self.wanted.owner_of(name)
+            if name.startswith(prefix) if recorded is None else recorded == owner:
                 await running_scheduler().give_way(WorkClass.PAGES)
                 if usage := self.wanted.usage(name):
                     tables[name] = usage
@@ -134,7 +136,6 @@ class OperatorTables:
 
         `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
-        `namespace` is the object's, and empty if the object is gone.
         """
         members = check_members(request.members, _DELETE, frozenset({"uid", "table_id"}))
         generation, table = members.get("generation", 0), members.get("table")
@@ -143,15 +144,10 @@ class OperatorTables:
         if present is None or present.table_id == members["table_id"]:
             is_final = "ask" in members or members.get("is_final", False)
             self.wanted.delete(request.path[1], spec, is_final=is_final)
-            held_by = self.wanted.holders.get(request.path[1]).namespace
-            namespace = members.get("namespace") or held_by
-            if present is not None and namespace is not None:
-                self.note_deletion(present, namespace)
         return self._accepted(request.path[1], members)
 
-    async def list_holders(self, request: OperatorRequest) -> Members:
-        of_deleted = self.holders_of_deleted(self.clock.now())
-        return {"holders": of_deleted | self.wanted.holders.namespaces(request.query.get("table"))}
+    async def get_owner(self, request: OperatorRequest) -> Members:
+        return {"owner": self.owner(request.path[1])}
 
     async def retain(self, request: OperatorRequest) -> Members:
         known = {"uid": str, "releases": bool}
@@ -198,6 +194,7 @@ class OperatorTables:
             "table": None if table is None else desired_table.body_of(table),
             "object": None if wanted is None else _object_members(wanted),
             "holder": to_json(self.wanted.holders.get(name)),
+            "owner": self.owner(name),
             "settled": progress.settled,
             "waiting": progress.waiting,
             "refused": None if refused is None else {"error": refused[0], "message": refused[1]},

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from stator_core.features.triggers import dead_letters
 from stator_node import machine
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.supervisor.requests import WITH_AUDIT
@@ -32,7 +31,7 @@ from stator_node.features.operator_api.server import OperatorServer
 from stator_node.features.operator_api.storage_quotas import StorageQuotas
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
-from stator_node.features.operator_api.team_tables import TeamTables
+from stator_node.features.operator_api.teams import Teams
 from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.features.triggers.feature import Triggers
 from stator_node.printing import host_and_port
@@ -53,7 +52,7 @@ def serve(
     address, regions = (settings.host, own.port), feature.find(GlobalTables).service
     operations = feature.find(Backups).service.operations()
     backups = OperatorBackups(operations, feature.find(Backups).archive, role.caller)
-    teams = TeamTables(role.store, role.catalog, role.life)
+    teams = Teams(role.store, role.catalog, role.life)
     handlers["PUT", "teams", 1] = teams.put
     role.before_undeletion.append(teams.before_undeletion)
     tables = _tables(feature, role, data, backups, owners, teams) if own.defines_tables else None
@@ -70,7 +69,9 @@ def serve(
     objects = OperatorObjects(role.store, role.life, role.clock)
     handlers |= objects.handlers()
     role.archived["objects"] = objects.archived()
-    quotas = _quotas(role, data, teams, tables)
+    quotas = StorageQuotas(role.store, role.catalog, role.life, data.view, role.clock)
+    role.add_metrics(quotas.families)
+    role.run(quotas.run)
     handlers["PUT", "quotas", 1] = quotas.put
     account, has_tls = feature.find(Access).account, settings.tls is not None
     handlers["GET", "access", 1] = partial(machine.part(get_access), account, has_tls=has_tls)
@@ -102,28 +103,13 @@ def serve(
         role.run(Renewal(settings.tls, None, server).run)
 
 
-def _quotas(
-    role: ControlRole, data: ClusterData, teams: TeamTables, tables: OperatorTables | None
-) -> StorageQuotas:
-    def owner_of(name: str) -> str | None:
-        """Return the namespace whose Table holds a table, or else the one whose prefix it has."""
-        source = name.removesuffix(dead_letters.SUFFIX)
-        holder = None if tables is None else tables.wanted.holders.get(source).namespace
-        return holder or teams.team_of(name)
-
-    quotas = StorageQuotas(role.store, role.catalog, role.life, data.view, role.clock, owner_of)
-    role.add_metrics(quotas.families)
-    role.run(quotas.run)
-    return quotas
-
-
 def _tables(
     feature: Feature,
     role: ControlRole,
     data: ClusterData,
     backups: OperatorBackups,
     owners: Owners,
-    teams: TeamTables,
+    teams: Teams,
 ) -> OperatorTables:
     """Make `Table` objects the truth, so that clients' changes of tables go through them."""
 
@@ -134,7 +120,10 @@ def _tables(
     owners.desired = specs.desired
     role.reconcilers["table objects"] = specs.reconcile
     role.before_undeletion.append(specs.before_undeletion)
-    role.archived["holders"] = specs.holders.archived(teams.team_of)
+    role.archived["holders"] = specs.holders.archived()
+    teams.waiting_for = specs.holders.waiting_for
+    if backups.archive_manager is not None:
+        specs.on_new_owner = backups.archive_manager.follow_owner
     role.run(specs.run)
     role.operations |= changes.operations()
     role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups
@@ -142,7 +131,6 @@ def _tables(
         regions.change_by(changes.operations())
         role.operations |= regions.operations()
     cluster = role.catalog, data.view, data.supervisor
-    of_teams = teams.note_deletion, teams.holders
     return OperatorTables(
-        *cluster, role.life.shown, specs, changes, role.clock, role.last_check, *of_teams
+        *cluster, role.life.shown, specs, changes, role.clock, role.last_check, teams.owner
     )

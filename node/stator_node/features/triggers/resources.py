@@ -43,7 +43,9 @@ class TriggerResources:
     def _table(self, uuid: str) -> Iterator[Resource]:
         for it in self._named(uuid):
             if (table := self._service.last_table_of(it)) is not None:
-                yield Resource(table.arn, table.tags, policy_in_force(table, None))
+                yield Resource(
+                    table.arn, table.tags, policy_in_force(table, None), owner=table.owner
+                )
             elif mappings.is_mapping(it):
                 yield Resource(mappings.source_arn(it).partition("/stream/")[0])
             else:
@@ -54,7 +56,8 @@ class TriggerResources:
             table = self._service.last_table_of(it)
             label = mappings.source_of(it.shown).stream_label
             policy = None if table is None else policy_in_force(table, label)
-            yield Resource(mappings.source_arn(it), (), policy)
+            owner = None if table is None else table.owner
+            yield Resource(mappings.source_arn(it), (), policy, owner=owner)
 
     def _items(self, uuid: str) -> Iterator[Resource]:
         """Yield a trigger's table, if the trigger gets more than a stream shows."""

@@ -38,8 +38,8 @@ _TEAM = Structure(
     {
         "namespace": Text("Its name.", 63, 1, f"^{NAMESPACE_PATTERN}$"),
         "tablePrefix": Text(
-            "What the names of its tables begin with, such as `shop.`. The team also gets the"
-            " retained tables and the backups that have this prefix.",
+            "What the names of its new tables begin with, such as `shop.`. Existing tables and"
+            " backups keep their owners.",
             64,
             1,
             "^[a-zA-Z0-9][a-zA-Z0-9_.-]*$",

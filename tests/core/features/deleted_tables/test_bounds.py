@@ -1,5 +1,7 @@
 """Which kept tables are too many."""
 
+from dataclasses import replace
+
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -9,8 +11,8 @@ from support.deleted_tables.kept_sizes import GIB, KIB, MIB, in_turn
 MUCH_LATER = 1e6
 
 
-def evicted(kept, prefixes=(), now=MUCH_LATER):
-    return set(beyond_limit(kept, prefixes, now))
+def evicted(kept, now=MUCH_LATER):
+    return set(beyond_limit(kept, now))
 
 
 @given(st.lists(st.integers(0, 100 * GIB), min_size=1, max_size=5))
@@ -30,9 +32,13 @@ def test_without_empty_tables_the_oldest_go():
 
 def test_the_teams_that_keep_most_give_way():
     few = in_turn([KIB] * 40, "few")
-    many = [table for name in "uvwxy" for table in in_turn([MIB] * 200, name, first=50)]
-    gone = evicted(few + many, list("uvwxy"))
-    assert sorted(each.table.name for each in gone) == sorted("uvwxy" * 8)
+    many = [
+        replace(kept, table=kept.table.changed(owner=team))
+        for team in "uvwxy"
+        for kept in in_turn([MIB] * 200, "few", first=50)
+    ]
+    gone = evicted(few + many)
+    assert sorted(each.table.owner for each in gone) == sorted("uvwxy" * 8)
 
 
 def test_a_table_of_unknown_size_stays():

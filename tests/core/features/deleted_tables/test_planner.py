@@ -20,7 +20,7 @@ def lacking(size, node="a"):
 
 
 def purged(kept, *disks, **more):
-    plan = early_purges(Observed(kept, None, 0, disks, **more))
+    plan = early_purges(Observed(kept, 0, disks, **more))
     return {kept.index(each): type(why).__name__ for each, why in plan.items()}
 
 
@@ -29,9 +29,8 @@ def waiting(purpose, identifier=LIVING, **lacks):
     return [Unplaced(identifier, purpose, nodes)]
 
 
-@pytest.mark.parametrize("prefixes, count", [(None, 0), ((), 9)])
-def test_the_limit_waits_for_the_teams(prefixes, count):
-    assert len(early_purges(Observed(in_turn([KIB] * 1_009), prefixes, 2_000))) == count
+def test_the_tables_beyond_the_limit_go():
+    assert len(early_purges(Observed(in_turn([KIB] * 1_009), 2_000))) == 9
 
 
 def test_the_oldest_on_the_short_disk_go():

@@ -101,6 +101,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         access_revision=3,
         key_name="",
         marks={"Incomplete": Mark("east", 1.5)},
+        owner="red",
         has_guard=True,
         has_quota_mark=True,
         limited_changes=(LimitedChange("class", 1.5),),

@@ -1,4 +1,4 @@
-"""The operator sets the period and names the teams, and hears of early purges."""
+"""The operator sets the period, and hears of early purges."""
 
 import pytest
 
@@ -11,11 +11,11 @@ from support.virtual_time import run
 
 
 def put(api, **members):
-    usual = {"seconds": 600, "prefixes": ["red."], "announced": []}
+    usual = {"seconds": 600, "announced": []}
     return api.put(OperatorRequest("PUT", ("deleted-tables",), members=usual | members))
 
 
-def test_a_successor_has_the_period_and_the_purges_but_waits_for_the_teams(tmp_path, monkeypatch):
+def test_a_successor_has_the_period_and_the_purges(tmp_path, monkeypatch):
     monkeypatch.setattr(bounds, "TABLES_MAX", 5)
 
     async def main():
@@ -24,8 +24,7 @@ def test_a_successor_has_the_period_and_the_purges_but_waits_for_the_teams(tmp_p
         async with it.running():
             api = OperatorDeletedTables(it.role, it.keeping)
             await it.churn("First", "red.a", *["Music"] * 4)
-            assert len(await it.kept_after(20)) == 6
-            await put(api)
+            assert api.facts()["deleted_tables"]["seconds"] == 600
             assert set(await it.kept_after(65)) == {"red.a", "Music"}
         async with it.running():
             api = OperatorDeletedTables(it.role, it.keeping)
@@ -41,7 +40,7 @@ def test_a_rewound_period_is_dropped_and_wrong_members_are_refused(tmp_path):
     async def main():
         async with KeepingRole(tmp_path).running() as it:
             await put(api := OperatorDeletedTables(it.role, it.keeping), seconds=0)
-            for wrong in {"seconds": -1}, {"prefixes": "red."}, {"announced": [1]}:
+            for wrong in {"seconds": -1}, {"announced": "a"}, {"announced": [1]}:
                 with pytest.raises(Refused, match=next(iter(wrong))):
                     await put(api, **wrong)
             assert it.role.life.kept_seconds("JOB_ENDED") == 0

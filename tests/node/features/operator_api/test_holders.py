@@ -3,8 +3,6 @@
 import asyncio
 from dataclasses import replace
 
-import pytest
-
 from stator_core.features.operator_api.specs.holder import Holder
 from stator_node.engine.storage.records import Records
 from stator_node.features.operator_api.holders import (
@@ -33,7 +31,7 @@ def test_a_holder_and_its_spec_outlive_a_crash_and_each_others_changes():
     async def scene():
         spec = TableSpec("u1", 2, create_body())
         (holders := opened(node := Node())).save_with("Music", Holder(uid="u1"), spec)
-        holders.archived({}.get).restore({"Music": {"name": "restored"}})
+        holders.archived().restore({"Music": {"name": "restored"}})
         holders.save("Music", RED)
         holders = opened(Node(await node.crash()))
         assert (holders.get("Music"), holders.specs()) == (RED, {"Music": spec})
@@ -48,23 +46,14 @@ def test_a_restored_pool_knows_whose_a_table_is():
         old, new = Node(), Node()
         await old.create(create_body())
         (holders := opened(old)).save("Music", RED)
-        archived = opened(new).archived({}.get)
-        archived.restore(holders.archived({}.get).offer())
+        archived = opened(new).archived()
+        archived.restore(holders.archived().offer())
+        assert [archived.owner_of(holders.archived().offer(), it) for it in ("Music", "Other")] == [
+            "red",
+            None,
+        ]
         assert not archived.adopts_tables
-        assert opened(new).namespaces() == {"Music": "red"}
-        await new.create(create_body())
-        assert opened(new).namespaces() == {"Music": "red"}
-
-    run(scene())
-
-
-@pytest.mark.parametrize("team, is_refused", [(None, False), ("red", False), ("blue", True)])
-def test_no_table_is_restored_under_the_prefix_of_another_team(team, is_refused):
-    async def scene():
-        await (old := Node()).create(create_body())
-        (holders := opened(old)).save("Music", RED)
-        why = opened(Node()).archived(lambda _: team).obstacle(holders.archived({}.get).offer())
-        assert ("take that team out of spec.teams" in (why or "")) == is_refused
+        assert opened(new).waiting_for("Music") == "red"
 
     run(scene())
 

@@ -51,9 +51,14 @@ GROWING = {
 }
 
 
+def team_of(name):
+    return name.partition(".")[0]
+
+
 def started(cluster):
+    cluster.tables.owner_of_new = team_of
     parts = cluster.store, cluster.catalog, cluster.tables, cluster.view, cluster.clock
-    quotas = StorageQuotas(*parts, lambda name: name.partition(".")[0])
+    quotas = StorageQuotas(*parts)
     return quotas, asyncio.ensure_future(quotas.run())
 
 
@@ -65,6 +70,7 @@ async def limit(quotas, **sizes):
 def at_the_quota(story):
     async def scene():
         async with QuietCluster(object_store=MemoryStore("files")) as cluster:
+            cluster.tables.owner_of_new = team_of
             await cluster.create_table("red.a")
             await cluster.execute("PutItem", **RED, Item=LARGE)
             quotas, running = started(cluster)

@@ -10,8 +10,9 @@ import pytest
 
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.operator_api.specs.desired_table import body_of
-from stator_core.features.operator_api.specs.holder import HOME, Claim, Holder, Origin
+from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
 from stator_core.model.replicas.marks import NOT_DELETED, marked
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.replication import Mark
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused
@@ -32,7 +33,7 @@ PATIENCE_SECONDS = 120.0
 
 
 def claimed(revision):
-    return Claim(HOME, "music", revision, "digest", "", Origin.CONFIRMED)
+    return Claim(POOL, "music", revision, "digest", "", Origin.CONFIRMED)
 
 
 class Kept:
@@ -334,7 +335,7 @@ def test_a_deletion_that_could_not_begin_does_not_stay_armed(is_applied_again) -
 def test_revisions_order_the_specs_whatever_their_generations() -> None:
     async def tell(kept: Kept) -> None:
         for revision, generation in ((1, 7), (3, 2), (2, 8)):
-            claim = Claim(HOME, "music", revision, "digest", "", Origin.EDITED)
+            claim = Claim(POOL, "music", revision, "digest", "", Origin.EDITED)
             kept.tables.put("Music", TableSpec("u1", generation, create_body()), None, claim)
         assert kept.tables.object_of("Music").generation == 2
 

@@ -44,9 +44,9 @@ def resources_of(tables: Collection[Table], asked: str) -> Iterator[Resource]:
     living = (it for it in tables if it.deletion is None)
     for each in kept or [it for it in living if choice.matches(it) or choice.has_become(it)]:
         if target:
-            yield Resource(arn_with_name(each, target), each.tags)
+            yield Resource(arn_with_name(each, target), each.tags, owner=each.owner)
         else:
-            yield Resource(each.arn, each.tags, policy_in_force(each, None))
+            yield Resource(each.arn, each.tags, policy_in_force(each, None), owner=each.owner)
 
 
 def check_new_name(account: Account, kept: Table, table: Table) -> None:

@@ -67,16 +67,16 @@ class Evaluator:
         """`guard` is told each table that lacks the mark of `tables/guard.py`, and needs it."""
         self._guard = guard
         self._plans_max = plans_max
-        self.plans: dict[tuple[Principal, str, str, Tags, str | None], Plan] = {}
+        self.plans: dict[tuple[Principal, str, str, Tags, str | None, str | None], Plan] = {}
 
     def plan_of(self, principal: Principal, need: Permission) -> Plan:
-        name = principal, need.action, need.resource, need.tags, need.policy
+        name = principal, need.action, need.resource, need.tags, need.policy, need.owner
         made = self.plans.get(name)
         if made is None:
             if len(self.plans) >= self._plans_max:
                 del self.plans[next(iter(self.plans))]
             policy = None if need.policy is None else stored_policy(need.policy)
-            fixed = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+            fixed = need.resource_keys
             made = self.plans[name] = plan(principal, need.action, need.resource, policy, fixed)
         table = need.table
         if self._guard and table and not table.is_guarded and made.needs & _WITHIN_A_TABLE:
@@ -105,7 +105,7 @@ class Evaluator:
             return error
         if need.is_implied or (need.implied_by and self._is_implied(principal, need, setting)):
             # A policy in another Region names the caller's account by that Region's number.
-            there = replace(principal, account=need.owner or principal.account)
+            there = replace(principal, account=need.account or principal.account)
             return _denial(there, need, setting)
         made = self.plan_of(principal, need)
         if made.always:
@@ -120,7 +120,7 @@ class Evaluator:
         elif is_root and not decision.denied and decision is not IN_DOUBT:
             # A table keeps its ARN where the server is started with another account.
             return _denial(principal, need, setting)
-        if need.table is None and need.owner not in ("", principal.account):
+        if need.table is None and need.account not in ("", principal.account):
             return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
 
@@ -143,8 +143,7 @@ def _denial(
     A Deny that reads an unknown key refuses if the rest of it matches. It is passed over only if it
     reads tags that were looked up in vain, so that a lost Region stops nothing.
     """
-    tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
-    ask = AccessRequest(need.action, need.resource, {**setting, **tags, **need.keys})
+    ask = AccessRequest(need.action, need.resource, {**setting, **need.resource_keys, **need.keys})
     policy = None if need.policy is None else stored_policy(need.policy)
     decision = decide(principal, ask, policy)
     denies = (it.statement for it in decision.matches if not it.statement.allows)
@@ -225,7 +224,7 @@ def check_not_shut_out(
     principal: Principal, need: Permission, document: str, setting: Context
 ) -> None:
     """Raise AccessDeniedException if the policy would refuse this PutResourcePolicy."""
-    context = {**setting, **keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))}
+    context = {**setting, **need.resource_keys}
     decision = decide(
         principal, AccessRequest(need.action, need.resource, context), stored_policy(document)
     )

@@ -82,7 +82,7 @@ def answer(
     results = []
     for need in needs + on_sources(needs, table_lookup):
         policy = None if need.policy is None else stored_policy(need.policy)
-        tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+        tags = need.resource_keys
         if need.action.startswith(f"{STS}:"):
             role = account.at(Role, need.resource)
             if role is None:

@@ -30,6 +30,7 @@ from stator_core.features.access.authorization.required import (
     Tags,
 )
 from stator_core.model.tables.arn import region_of, table_arn
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 
 LOOK_UP: Final = "LookUpResources"  # from gateways to their supervisor; clients cannot send it
@@ -40,6 +41,7 @@ class Resource(NamedTuple):
     tags: Tags = ()
     policy: str | None = None
     keys: Tags = ()  # of the request's context
+    owner: str | None = None
 
 
 class Away(NamedTuple):
@@ -56,7 +58,10 @@ def found_of(told: Any) -> Found:
     """Read a lookup's result from its JSON. Raises TypeError or ValueError."""
     if told is None or isinstance(told, str):
         return None if told is None else Away(told)
-    return [Resource(arn, _pairs(tags), policy, _pairs(keys)) for arn, tags, policy, keys in told]
+    return [
+        Resource(arn, _pairs(tags), policy, _pairs(keys), owner)
+        for arn, tags, policy, keys, owner in told
+    ]
 
 
 def _pairs(told: Any) -> Tags:
@@ -96,6 +101,7 @@ def completed(
             elif need.lookup.kind in (ALARM, DESTINATION):  # They are found from any Region.
                 arn = need.resource
             known = replace(need, keys=need.keys | dict(each.keys), tags=each.tags, is_known=True)
+            known.found_owner = each.owner or POOL
             is_here = need.lookup.region in ("", region)
             if is_here and need.lookup.kind in (*OF_TRIGGERS, KEPT_TABLE):
                 yield replace(known, resource=each.arn, policy=each.policy)

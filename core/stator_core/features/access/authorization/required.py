@@ -15,11 +15,12 @@ import orjson
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.json_types import Body
-from stator_core.model.feeds.deleted_tables import holder_of_policy
+from stator_core.model.feeds.deleted_tables import holder_of_policy, holder_of_stream
 from stator_core.model.policies import context
 from stator_core.model.policies.bindings import bound_text
 from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
 from stator_core.model.tables.arn import index_arn, table_arn
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import AttributeValue
 from stator_core.requests.members.constraints import table_name_of
@@ -84,6 +85,7 @@ class Permission:
     tags: Tags = ()
     policy: str | None = None
     table: Table | None = None
+    found_owner: str | None = None  # where the resource's owner need not be that of `table`
     member: int = 0
     is_implied: bool = False
     is_known: bool = True
@@ -103,10 +105,27 @@ class Permission:
         return fields[3] if len(fields) > 3 else ""
 
     @property
-    def owner(self) -> str:
+    def account(self) -> str:
         """The resource's account; empty if it has none."""
         fields = self.resource.split(":", 5)
         return fields[4] if len(fields) > 5 and fields[4].isdecimal() else ""
+
+    @property
+    def owner(self) -> str | None:
+        """The resource's owner, or None if there is no such resource.
+
+        One that has no owner, or that is not known here, is no team's.
+        """
+        if self.found_owner is not None:
+            return self.found_owner
+        if self.table is not None:
+            return self.table.owner or POOL
+        return None if self.is_known else POOL
+
+    @property
+    def resource_keys(self) -> context.Context:
+        """The condition keys that follow from the resource."""
+        return {**tag_keys(context.RESOURCE_TAG, dict(self.tags)), context.OWNER: self.owner}
 
     def lacks(self, key: str) -> bool:
         """Return whether this condition key may have a value that is not known here."""
@@ -188,7 +207,12 @@ class TableLookup:
         name = of_table.rpartition("/")[2]
         table = holder_of_policy(self.deleted(), name, label) or self.find(name)
         policy = None if table is None else policy_in_force(table, label)
-        return Permission(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
+        need = Permission(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
+        if holder := holder_of_stream(self.find(name), self.deleted(), name, label):
+            need.found_owner = holder.owner or POOL
+        elif self.is_remote and table is None:
+            need.found_owner = POOL
+        return need
 
     def on_new_table(self, action: str, name: str, keys: Keys | None = None) -> list[Permission]:
         """Return the permissions on a new table, also in the signed Region, which its ARN gets."""

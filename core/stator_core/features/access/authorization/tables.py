@@ -142,7 +142,9 @@ def _on_stream(action: str, arn_in: Callable[[Body], str]) -> Reader:
 
 def _list_streams(body: Body, table_lookup: TableLookup) -> list[Permission]:
     name = list_streams.parse(body).table_name
-    return [Permission("dynamodb:ListStreams", stream_arn(table_lookup.arn(name or "*"), "*"))]
+    arn = stream_arn(table_lookup.arn(name or EVERY), "*")
+    owner = table_lookup.on_table("ListStreams", name).owner if name else None
+    return [Permission("dynamodb:ListStreams", arn, found_owner=owner)]
 
 
 def _insights(action: str, target_in: Callable[[Body], contributor_insights.Target]) -> Reader:

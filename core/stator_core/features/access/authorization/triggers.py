@@ -81,9 +81,13 @@ def _on_function(operation: str, body: Body, table_lookup: TableLookup) -> list[
 
 def _on_dead_letters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     uuid = members.checked(operation, body)["UUID"]
-    need = Permission(f"dynamodb:{operation}", table_lookup.arn(EVERY))
     reading = on_records(uuid, table_lookup) if operation != "StatorDeleteDeadLetters" else []
-    return [table_lookup.looked_up(need, TRIGGER_TABLE, uuid), *reading]
+    return [on_its_table(operation, uuid, table_lookup), *reading]
+
+
+def on_its_table(action: str, uuid: str, table_lookup: TableLookup) -> Permission:
+    need = Permission(f"dynamodb:{action}", table_lookup.arn(EVERY))
+    return table_lookup.looked_up(need, TRIGGER_TABLE, uuid)
 
 
 def _mapping(

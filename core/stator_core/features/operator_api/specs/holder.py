@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final
 
 from stator_core.records import Record
-
-HOME: Final = ""  # the pool's own namespace, which may get another name in another cluster
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,7 +16,7 @@ class Holder(Record):
     The default stands for a table of which nothing is recorded.
     """
 
-    namespace: str | None = None  # None: the table goes with its prefix
+    namespace: str | None = None  # `tables/owner.py`; None: it has released its table
     name: str = ""
     uid: str = ""  # empty in a record that came from the archive
     revision: int = 0  # It rises with each spec, and unlike a generation it never goes back.

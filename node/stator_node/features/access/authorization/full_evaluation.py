@@ -48,8 +48,14 @@ from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.outcomes import WITHOUT_ANSWER
 from stator_core.json_types import Body
 from stator_core.model.policies.context import Context
-from stator_core.model.policies.principal import TABLE_PREFIX_TAG, Principal, administrator
+from stator_core.model.policies.principal import (
+    TABLE_PREFIX_TAG,
+    TEAM_TAG,
+    Principal,
+    administrator,
+)
 from stator_core.model.tables.arn import region_in_arns, table_arn
+from stator_core.model.tables.owner import FILTERED_OPERATIONS, FOR_TEAM, POOL
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.references import resolver
@@ -170,15 +176,23 @@ class FullEvaluation:
         assert caller.principal is not None
         prefix, listing = caller.principal.tags[TABLE_PREFIX_TAG], LISTINGS[operation]
 
-        def check(name: str) -> None:
-            arns = (each.resource.replace(":table/*", f":table/{name}") for each in needs)
-            narrowed = [replace(it, resource=arn) for it, arn in zip(needs, arns, strict=True)]
+        is_of_team = TEAM_TAG in caller.principal.tags
+
+        def check(name: str, owner: str | None) -> None:
+            narrowed = [
+                replace(
+                    need,
+                    resource=need.resource.replace(":table/*", f":table/{name}"),
+                    found_owner=owner,
+                )
+                for need in needs
+            ]
             self._refusals(operation, body, caller, of, narrowed)
 
-        def is_shown(name: str) -> bool:
+        def is_shown(entry: Any) -> bool:
             with suppress(AccessDeniedException):
-                if name.startswith(prefix):
-                    check(name)
+                if (name := listing.table_of(entry)).startswith(prefix) or is_of_team:
+                    check(name, listing.permission_on(entry, of).owner or POOL)
                     return True
             return False
 
@@ -186,7 +200,7 @@ class FullEvaluation:
             return await answer_to(self._execute(operation, request, caller))
 
         with self._counting(operation, body, caller):
-            check(f"{prefix}*")
+            check(f"{prefix}*", needs[0].owner)
             listing.parse(body)
         return self._tasks.start(listing.page(body, ask, is_shown))
 
@@ -247,6 +261,7 @@ class FullEvaluation:
                 if part.startswith("/stream/"):  # A lookup lacks their policies.
                     raise ServiceUnavailable(UNCONFIRMED.format(name))
                 need.resource, need.tags, need.policy = table.arn + part, table.tags, table.policy
+                need.found_owner = table.owner or POOL
         return found != []
 
     async def _confirm(self, name: str, needs: list[Permission], caller: Caller) -> None:
@@ -262,6 +277,7 @@ class FullEvaluation:
             raise ServiceUnavailable(UNCONFIRMED.format(name))
         for need in own:
             need.tags, need.policy = found[0].tags, found[0].policy
+            need.found_owner = found[0].owner or POOL
 
     async def _recorded(self, name: str, caller: Caller) -> Found:
         """Look a table up. The view must learn as much, or it would go back when the doubt ends."""
@@ -312,13 +328,24 @@ class FullEvaluation:
     async def _triggers_for(self, body: Body, caller: Caller, of: TableLookup) -> bytes:
         """List triggers. A function's error may quote an item, so it takes the right to read it."""
         answer = orjson.loads(await answer_to(self._execute(_LIST_TRIGGERS, body, caller)))
-        for each in (it for it in answer["Triggers"] if "LastError" in it):
-            needs = triggers.on_records(each["UUID"], of)
+
+        async def is_allowed(needs: list[Permission]) -> bool:
             lookups = [*{it.lookup for it in needs if it.lookup}]
             needs = await self._completed(needs, lookups, caller, of)
             try:
                 self._refusals(_LIST_TRIGGERS, body, caller, of, needs)
             except AccessDeniedException:
+                return False
+            return True
+
+        if caller.principal and TEAM_TAG in caller.principal.tags:  # A namesake may be another's.
+            answer["Triggers"] = [
+                trigger
+                for trigger in answer["Triggers"]
+                if await is_allowed([triggers.on_its_table(_LIST_TRIGGERS, trigger["UUID"], of)])
+            ]
+        for each in (it for it in answer["Triggers"] if "LastError" in it):
+            if not await is_allowed(triggers.on_records(each["UUID"], of)):
                 each["LastError"] = WITHOUT_ANSWER
         return orjson.dumps(answer)
 
@@ -360,6 +387,8 @@ class FullEvaluation:
         ):
             answer = as_pending(self._execute(operation, body, caller))
             return then(answer, partial(_with_present_names, account))
+        if operation in FILTERED_OPERATIONS and who is not None and TEAM_TAG in who.tags:
+            body = {**body, FOR_TEAM: who.tags[TEAM_TAG]}
         if operation in requester.OPERATIONS and who is not None and not is_stand_in(who):
             setting = connection_keys(caller, self._clock.now(), table_lookup.region)
             body = requester.with_requester(body, who, setting)

@@ -1,7 +1,7 @@
 """Looks up the ARNs, tags and policies that gateways need to authorize. Runs with the catalog.
 
     asked      {"Lookups": [[REGION, KIND, NAME]]}
-    answered   {"Found": [[[ARN, TAGS, POLICY, KEYS]], or why the Region is away, or null]}
+    answered   {"Found": [[[ARN, TAGS, POLICY, KEYS, OWNER]], or why the Region is away, or null]}
 
 Another Region is sent {"resources": [[KIND, NAME]]}.
 """
@@ -105,7 +105,7 @@ class ResourceLookup:
 
     def _tables_named(self, name: str) -> Iterable[Resource]:
         for table in map(as_authorized, self._named(name)):
-            yield Resource(table.arn, table.tags, policy_in_force(table, None))
+            yield Resource(table.arn, table.tags, policy_in_force(table, None), owner=table.owner)
 
     def _peers_of(self, name: str) -> Iterable[Resource]:
         return peers_of(self._named(name))

@@ -54,6 +54,7 @@ class RestoreFacts(CopyFacts, _Try):
     told: Json  # what `plan_of` has said before it began
     shown_seconds: float  # the target stays CREATING for at least so long
     is_filled: bool
+    team: NotRequired[str]  # that has asked for it, and owns the target
     settings: NotRequired[Json]  # the table whose settings the target gets at the end
 
 
@@ -88,6 +89,7 @@ class TransferFacts(TypedDict):
 
 class ExportFacts(TransferFacts):
     asked: Json  # the request
+    table_owner: NotRequired[str | None]
     shares: NotRequired[list[Json]]  # the progress of each
 
 

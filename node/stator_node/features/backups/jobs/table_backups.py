@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 
-from stator_core.errors import BackupInUseException, DynamoDBError
+from stator_core.errors import BackupInUseException, BackupNotFoundException, DynamoDBError
 from stator_core.features.backups.archive.timelines import Moment, Timeline
 from stator_core.features.backups.evidence import (
     PointEvidence,
@@ -25,6 +25,7 @@ from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import not_found, source_table
 from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.tables.owner import is_found
 from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.object_store.bucket import StoreFailed
@@ -70,6 +71,12 @@ class TableBackups:
         return backup.find(
             self._archive_manager.retained_points, arn, caller.account, caller.region, now
         )
+
+    def _named(self, body: Members, caller: Caller) -> Backup:
+        found = self.find(backup.parse_arn(body), caller)
+        if not is_found(found.pin.table.owner, body):
+            raise BackupNotFoundException(f"Backup not found: {found.arn}")
+        return found
 
     def is_in_use(self, arn: str) -> bool:
         summaries = (table.fill.restore_summary for table in self._tables.values() if table.fill)
@@ -217,11 +224,11 @@ class TableBackups:
         return {"BackupDetails": made.details("CREATING")}
 
     async def _describe(self, body: Members, caller: Caller) -> Members:
-        found = self.find(backup.parse_arn(body), caller)
+        found = self._named(body, caller)
         return found.answer(encrypts=self._context.life.keys.encrypts)
 
     async def _delete(self, body: Members, caller: Caller) -> Members:
-        found = self.find(backup.parse_arn(body), caller)
+        found = self._named(body, caller)
         evidence = backup_deletion_requested(found, caller.reason)
         if self.is_in_use(found.arn):
             raise BackupInUseException(f"Backup is being used to restore table: {found.arn}")
@@ -232,7 +239,8 @@ class TableBackups:
         self._archive_manager.check_found()
         now = self._context.clock.now()
         kept = (each for each in self.all() if not each.has_expired(now))
-        return list_backups.answer(body, kept, caller.account, caller.region)
+        found = (each for each in kept if is_found(each.pin.table.owner, body))
+        return list_backups.answer(body, found, caller.account, caller.region)
 
     async def _describe_recovery(self, body: Members, _: Caller) -> Members:
         table = source_table(self._tables, recovery.parse_describe(body))

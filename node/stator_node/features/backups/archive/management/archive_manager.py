@@ -250,6 +250,15 @@ class ArchiveManager:
                 )
                 self._record.change_timeline(each.name, table=last)
 
+    def follow_owner(self, table: Table) -> None:
+        """Give a table's new owner its windows, and those of its backups that have no owner."""
+        for line in list(self._record.timelines.values()):
+            if line.table.table_id == table.table_id:
+                self._record.change_timeline(line.name, table=line.table.changed(owner=table.owner))
+        for point in list(self._record.retained_points.values()):
+            if point.table.table_id == table.table_id and point.table.owner is None:
+                self._points.update(replace(point, table=point.table.changed(owner=table.owner)))
+
     async def before_deletion(self, table: Table) -> None:
         """Wait until no retained point needs the table's partitions, and end its timeline."""
         while (present := self._present(table)) and (timeline := present.archive_timeline):

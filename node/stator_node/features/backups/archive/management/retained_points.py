@@ -54,6 +54,12 @@ class RetainedPoints:
         self._record.save_retained_point(point)
         self.waiting[point.name] = point
 
+    def update(self, point: RetainedPoint) -> None:
+        """Replace a point's record. Its copy in the store follows when it is next verified."""
+        self._record.save_retained_point(point)
+        if point.name in self.waiting:
+            self.waiting[point.name] = point
+
     def remove(self, name: str) -> None:
         self._record.remove_retained_point(name)
         self._failed.pop(name, None)

@@ -274,7 +274,7 @@ class PoolRestores:
         stored = await self._sources.read(job.name, facts["record"], facts["asked"])
         history = await self._sources.history(stored, _tables(facts))
         self._settings = settings = settings_of(history, _tables(facts), self._records)
-        sources = {each.name: each for each in settings.record.tables}
+        sources = {each.name: self._owned(each, settings) for each in settings.record.tables}
         for plan in _tables(facts):
             child = self._jobs.get(RESTORE, _child_name(job, plan))
             if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
@@ -297,6 +297,14 @@ class PoolRestores:
             else:  # It has no tables, or they have served before a quorum recovery.
                 self._restore_records(job, settings)
         self._adopt_tables(job, settings.record)
+
+    def _owned(self, table: Table, settings: Settings) -> Table:
+        """Give a table without an owner the one that the archive's records name, if any do."""
+        _, opened, _ = settings
+        for name, records in opened.items():
+            if table.owner is None:
+                table = table.changed(owner=self._records.kinds[name].owner_of(records, table.name))
+        return table
 
     def _before_serving(self) -> None:
         """Restore the records, unless they are back. Raises ServiceUnavailable, StorageFailed."""

@@ -20,6 +20,7 @@ from stator_core.engine.quorum_recovery.catalog import NO_EXPIRY
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     BackupInUseException,
+    BackupNotFoundException,
     ItemCollectionSizeLimitExceededException,
     ResourceInUseException,
     ServiceUnavailable,
@@ -33,6 +34,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bound
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
 from stator_core.model.tables.encryption import KeyRefused
+from stator_core.model.tables.owner import FOR_TEAM, is_found
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node import machine
@@ -85,6 +87,10 @@ class Restores:
 
     def check(self, source: Source, body: Members, caller: Caller) -> Members:
         """Return the CreateTable request for the target and its overrides. Raises DynamoDBError."""
+        if not is_found(source.table.owner, body):
+            if "BackupArn" in body:
+                raise BackupNotFoundException(f"Backup not found: {source.backup_arn}")
+            raise TableNotFoundException(f"Table not found: {source.table.name}")
         definition = overrides.definition(source.table, body)
         running = len(self._context.jobs.running_of(RESTORE))
         restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
@@ -93,7 +99,10 @@ class Restores:
 
     def prepare(self, source: Source, body: Members, caller: Caller) -> RestoreFacts:
         """Check a request, and retain its source. Raises DynamoDBError, StorageFailed."""
-        return self._facts(source, body, self.check(source, body, caller), caller)
+        facts = self._facts(source, body, self.check(source, body, caller), caller)
+        if body.get(FOR_TEAM) is not None:  # It is the source's owner, so the target stays theirs.
+            facts["team"] = body[FOR_TEAM]
+        return facts
 
     def start(self, token: str, facts: RestoreFacts) -> tuple[RestoreJob, Table]:
         """Record a prepared job, and create its table. Raises DynamoDBError, StorageFailed."""
@@ -207,7 +216,8 @@ class Restores:
         facts = job.facts
         definition, summary = facts["definition"], facts["summary"]
         if "settings" not in facts:
-            return self._loader.begin(job, definition, Caller("", *facts["caller"]), summary)
+            caller = Caller("", *facts["caller"])
+            return self._loader.begin(job, definition, caller, summary, partial(_for_team, facts))
         guarded = partial(restore_all.guarded_as, source=from_json(facts["settings"]))
         caller = RestoringCaller("", *facts["caller"])
         return self._loader.begin(job, definition, caller, summary, guarded)
@@ -324,6 +334,10 @@ class Restores:
             self._context.jobs.save(job)
 
         await self._context.workers.run(job, task, restore_task.progress_of(*shares[share]), note)
+
+
+def _for_team(facts: RestoreFacts, table: Table) -> Table:
+    return table.changed(owner=facts.get("team", table.owner))
 
 
 def _remote_point(job: CopyJob) -> str:

@@ -22,6 +22,7 @@ from stator_core.features.backups.transfers.members import table_name_in
 from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.arn import dated_arn
+from stator_core.model.tables.owner import is_found
 from stator_core.model.tables.table import to_json
 from stator_node import machine
 from stator_node.features.backups.files.writing import ExportFiles
@@ -77,7 +78,8 @@ class Exports:
             moment, since = export_table.needed(shown, table, context.archive_manager.window(table))
             transfers.check_job_limit(others, EXPORTS_MAX)
             arn = dated_arn(table.arn, EXPORT.name, now, machine.new_uuid().hex)
-            facts = ExportFacts(asked=asked, shown=shown) | requester.facts_of(body)
+            facts = ExportFacts(asked=asked, shown=shown, table_owner=table.owner)
+            facts |= requester.facts_of(body)
             note = {"kind": EXPORT.name}
             context.archive_manager.retain(_point_name(arn), table, moment, note, since)
             job = context.jobs.start(EXPORT, arn, facts)
@@ -97,7 +99,8 @@ class Exports:
 
     def _named(self, body: Members, caller: Caller) -> ExportJob:
         arn = lookups.described_arn(body, EXPORT.name, caller.account)
-        if (job := self._context.jobs.get(EXPORT, arn)) is None:
+        job = self._context.jobs.get(EXPORT, arn)
+        if job is None or not is_found(job.facts.get("table_owner"), body):
             raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
         return job
 

@@ -356,6 +356,22 @@ async def test_records_are_back_just_before_the_first_table_serves():
 
 
 @in_virtual_time
+async def test_a_table_gets_the_owner_of_its_description_or_of_the_records_before_its_prefixs():
+    old = await ArchivedPool().make("Ann", "Bob", "Cat")
+    old.process.life.save(old.tables["Ann"].changed(owner="own"))
+    held = {name: {"namespace": "held"} for name in ("Ann", "Bob")}
+    old.kinds["holders"] = kind = ArchivedRecords(
+        lambda: held, len, lambda _: {}, owner_of=lambda of, name: of.get(name, {}).get("namespace")
+    )
+    pool = await old.lose()
+    pool.kinds["holders"], pool.process.life.owner_of_new = kind, lambda _: "prefix"
+
+    assert (await pool.restore_all())["Status"] == "COMPLETED"
+    owners = {name: table.owner for name, table in pool.tables.items()}
+    assert owners == {"Ann": "own", "Bob": "held", "Cat": "prefix"}
+
+
+@in_virtual_time
 async def test_no_table_serves_if_the_records_cannot_be_restored():
     pool, obstacles = await lost_pool(), []
     pool.kinds["teams"] = ArchivedRecords(dict, print, dict, lambda _: next(iter(obstacles), None))
