@@ -6,7 +6,7 @@ from released import releases
 from released.deployments import DEPLOYMENTS, OneProcess, nobody_at
 from released.releases import FIFTH, LATEST, unpack
 from released.test_folders import everything_is_there
-from stator_node.migrations.steps import CONTROL_STEPS, FOLDER_STEPS
+from stator_node.migrations.steps import CONTROL_STEPS
 from support import forked
 from support.blackbox import ServerFailed
 from support.storage.earlier_folders import contents
@@ -34,14 +34,12 @@ def test_every_start_gets_one_write_further(release, name, tmp_path):
             assert said[-1].startswith("exit code -9:"), said[-1]
             if len(said) == 2:
                 verified = forked.run("verify", deployment.data)
-                assert verified.returncode == 1
-                assert "was interrupted: start its server, which finishes it" in verified.stdout
+                assert verified.returncode == 0, verified.stdout
 
         writes = kills.read_text().splitlines()
         folders = len(list(deployment.data.rglob("FORMAT")))
-        assert sum("/FORMAT " in write for write in writes) == folders * (len(FOLDER_STEPS) + 2)
+        assert sum("/FORMAT " in write for write in writes) == folders
         assert sum(write.startswith("control store") for write in writes) == len(CONTROL_STEPS)
-        assert "was interrupted, and goes on" in "".join(said)
         everything_is_there(deployment, expected)
         deployment.stop()
         deployment.verify()

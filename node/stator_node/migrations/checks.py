@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import pkgutil
 import shutil
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -40,7 +39,6 @@ from stator_node.features.encryption.opening import key_source
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import ItemStore, StorageDamaged, StorageFailed
 from stator_node.migrations import formats
-from stator_node.migrations.steps import CHECKS, FOLDER_STEPS
 
 
 def check_cluster(paths: Sequence[Path], cluster_id: str | None) -> None:
@@ -62,13 +60,6 @@ def check_cluster(paths: Sequence[Path], cluster_id: str | None) -> None:
 def check(path: Path, keys: KeySettings) -> None:
     """Raise FolderRefused with the reason and the step that ends it."""
     folder = formats.unlocked(path)
-    if unknown := sorted(set(folder.steps) - FOLDER_STEPS.keys()):
-        raise FolderRefused(
-            f"{path} has had migrations that this version of Stator does not know "
-            f"({', '.join(unknown)}). Use the version that wrote it, or a newer one"
-        )
-    if folder.is_migrating:
-        return  # It was checked before its first change, and has no way back.
     with _refusing(path):
         _check_room(folder)
         _check_database(folder, _key_sets(folder, keys))
@@ -179,8 +170,6 @@ def _check_database(folder: Folder, key_sets: DataKeySets | None) -> None:
     with _read_only(folder.database_path, behind_hole, key_sets) as store:
         Catalog(store)
         list(read_feeds(store))
-        for name in CHECKS:
-            pkgutil.resolve_name(name)(folder, store)
 
 
 @contextlib.contextmanager

@@ -1,37 +1,29 @@
 """Migrates data directories, before a process opens them.
 
 1. Lock and check all of them (`checks.py`). A refusal leaves each as its release can open it.
-2. Give each today's FORMAT with the mark `migrating`. Earlier releases now refuse it, and so does
-   `DataFolder`.
-3. Run the steps that a directory has not had (`steps.py`), and record each.
-4. Remove the mark.
+2. Give each today's FORMAT. Earlier releases now refuse it.
 
-Invariant: each write of FORMAT is atomic and durable, so the next start goes on after any crash.
+Invariant: that is one atomic and durable write, so no directory is ever half migrated.
 """
 
 from __future__ import annotations
 
 import contextlib
 import logging
-import pkgutil
 from collections.abc import Sequence
 from pathlib import Path
 
-from stator_node.engine.storage.folder import MIGRATING, FolderRefused, locked, read_format
+from stator_node.engine.storage.folder import FolderRefused, locked, read_format
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import formats
-from stator_node.migrations.steps import FOLDER_STEPS
 
 logger = logging.getLogger(__name__)
 
 
 def is_due(path: Path) -> bool:
-    """Return whether a directory's steps are not those of today. Raises FolderRefused."""
-    content = read_format(path)
-    if content["format"] in formats.EARLIER_VERSIONS:
-        return True
-    folder = formats.unlocked(path)
-    return folder.is_migrating or set(folder.steps) != FOLDER_STEPS.keys()
+    """Return whether an earlier release wrote a directory. Raises FolderRefused."""
+    formats.unlocked(path)  # It refuses a newer one.
+    return read_format(path)["format"] in formats.EARLIER_VERSIONS
 
 
 def migrate(
@@ -63,9 +55,8 @@ def migrate(
         checks.check_pool_key(pool_key, [path for path in nodes if path in due], keys)
         try:
             for path in due:
-                _begin(path)
-            for path in due:
-                _run_steps(path)
+                formats.unlocked(path).change_format({})
+                logger.warning("%s is migrated: from now on no earlier release opens it", path)
         except OSError as error:
             raise FolderRefused(
                 f"the migration has stopped: {error}. Mend that, and the next start goes on with it"
@@ -79,21 +70,3 @@ def _is_any_due(paths: Sequence[Path]) -> bool:
             if is_due(path):
                 return True
     return False
-
-
-def _begin(path: Path) -> None:
-    folder = formats.unlocked(path)
-    if folder.is_migrating:
-        logger.warning("the migration of %s was interrupted, and goes on", path)
-    else:
-        logger.warning("%s is migrated: from now on no earlier release opens it", path)
-        folder.change_format({MIGRATING: True})
-
-
-def _run_steps(path: Path) -> None:
-    folder = formats.unlocked(path)
-    for name, step in FOLDER_STEPS.items():
-        if name not in folder.steps:
-            pkgutil.resolve_name(step)(path)
-            folder.change_format({"steps": [*folder.steps, name]})
-    folder.change_format({MIGRATING: False})

@@ -38,7 +38,6 @@ def as_of_today(content: dict[str, Any]) -> dict[str, Any]:
         "format": FORMAT_VERSION,
         "level": OLDEST,
         "encrypted": content.get("encrypted", content["format"] == ENCRYPTED_VERSION),
-        "steps": [],
     }
 
 

@@ -1,21 +1,13 @@
-"""The steps of the migrations, in their order. Each is imported only when it is due.
+"""The steps of a control store's migration, in their order. Each is imported only when it is due.
 
-A directory and a control store record the names of the steps that they have had, so a step that is
-added later runs at their next start. Never rename or remove one. A step may be interrupted and run
-again, may meet data that is of today already, and makes no pass over the items.
+A control store records the names of the steps that it has had, so a step that is added later runs
+at its next start. Never rename or remove one. A step may be interrupted and run again, may meet
+data that is of today already, and makes no pass over the items.
 """
 
 from __future__ import annotations
 
 from typing import Final
-
-# `check(folder: Folder, store: ItemStore) -> None` raises FolderRefused for what a step could not
-# finish. It only reads, also beside a running process. All run before a directory's first change.
-CHECKS: Final[tuple[str, ...]] = ()
-
-# `run(folder: Path) -> None` changes the small files of a locked directory of any kind, whose
-# database is closed. It raises only OSError.
-FOLDER_STEPS: Final[dict[str, str]] = {}
 
 # `changes(store: ItemStore) -> Iterable[Sequence[Operation]]` reads the family "meta" of one
 # process, or a cluster's control store, and yields atomic writes. It only raises for damage

@@ -25,7 +25,6 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.health import Health
 from stator_node.migrations import folders
-from stator_node.migrations.steps import FOLDER_STEPS
 from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
 from stator_node.roles.role import CannotStart, cannot_start
@@ -85,9 +84,7 @@ def open_folder(
     with cannot_start(FolderRefused):
         folders.migrate([path, *of_nodes], keys, cluster_id, pool_key)
         now = machine.clock().now()
-        return machine.part(DataFolder)(
-            path, create=True, now=now, level=level, steps=list(FOLDER_STEPS)
-        )
+        return machine.part(DataFolder)(path, create=True, now=now, level=level)
 
 
 def stop_on_signals(stopped: asyncio.Event) -> None:

@@ -40,9 +40,7 @@ def test_a_missing_key_and_a_wrong_one(tmp_path):
     assert not folders.is_due(data)
 
 
-@pytest.mark.parametrize(
-    "newer", [{"format": 6}, {"format": 5, "level": 5}, {"format": 5, "level": 4, "steps": ["x"]}]
-)
+@pytest.mark.parametrize("newer", [{"format": 6}, {"format": 5, "level": 5}])
 def test_one_directory_of_a_newer_version_keeps_all_from_changing(newer, tmp_path):
     data = recorded(tmp_path, "three-zones")
     change_format(data / "node-3", **newer)

@@ -1,11 +1,10 @@
-"""A directory gets each step once, also one that was added after its migration."""
+"""A directory is migrated by one write, and a cluster's are migrated together."""
 
 import pytest
 
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, data_folders
 from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import folders, formats
-from stator_node.migrations.steps import FOLDER_STEPS
 from stator_node.processes.process import open_folder
 from stator_node.roles.role import CannotStart
 from support.storage.damaged_files import flip
@@ -24,24 +23,19 @@ def test_all_directories_reach_level_4_and_keep_their_ids(tmp_path):
 
     for path, folder_id in zip(paths, ids, strict=True):
         with DataFolder(path, create=False, now=0.0) as folder:
-            assert (folder.folder_id, folder.level, folder.steps) == (folder_id, 4, [*FOLDER_STEPS])
+            assert (folder.folder_id, folder.level) == (folder_id, 4)
 
 
-def test_a_step_that_is_added_later_runs_once_and_resumes_after_a_failure(tmp_path, monkeypatch):
-    migrate(data := recorded(tmp_path))
-    monkeypatch.setitem(FOLDER_STEPS, "later", "os:rmdir")  # It fails: the directory has files.
+def test_the_next_start_goes_on_after_a_write_has_failed(tmp_path):
+    paths = data_folders(data := recorded(tmp_path, "three-zones"))
+    (in_the_way := paths[-1] / "FORMAT.new").mkdir()
     with pytest.raises(FolderRefused, match=r"has stopped: .* the next start goes on with it"):
         migrate(data)
-    with pytest.raises(FolderRefused, match="was interrupted: start its server"):
-        DataFolder(data, create=False, now=0.0)
+    assert [path for path in paths if folders.is_due(path)] == paths[-1:]
 
-    monkeypatch.setitem(FOLDER_STEPS, "later", "os:listdir")
+    in_the_way.rmdir()
     migrate(data)
-    assert formats.unlocked(data).steps[-1] == "later"
-
-    monkeypatch.setitem(FOLDER_STEPS, "later", "os:rmdir")
-    migrate(data)
-    DataFolder(data, create=False, now=0.0).close()
+    assert not any(map(folders.is_due, paths))
 
 
 def test_a_damaged_node_does_not_stop_a_cluster_that_needs_no_migration(tmp_path):
@@ -54,8 +48,7 @@ def test_a_damaged_node_does_not_stop_a_cluster_that_needs_no_migration(tmp_path
     assert contents(data) == before
 
 
-def test_a_new_directory_needs_no_step(tmp_path, monkeypatch):
-    monkeypatch.setitem(FOLDER_STEPS, "failing", "os:rmdir")
+def test_a_new_directory_needs_no_migration(tmp_path):
     open_folder(tmp_path, KeySettings()).close()
 
     assert not folders.is_due(tmp_path)

@@ -1,7 +1,7 @@
 """The data directory: its lock and its format version.
 
     FOLDER/FORMAT     one JSON line: format version and level, a random id, creation time, whether
-                      it is encrypted, the steps of migrations that it has had, checksum
+                      it is encrypted, checksum
     FOLDER/LOCK       locked (flock) by the process that uses the directory; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
     FOLDER/rocksdb.synced   how far its writes were synced (`sync_mark.py`)
@@ -23,7 +23,7 @@ import logging
 import os
 import stat
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -36,7 +36,6 @@ from stator_node.interfaces import StorageFailed
 logger = logging.getLogger(__name__)
 
 FORMAT_VERSION = 5
-MIGRATING = "migrating"  # the member of FORMAT that is true while a migration is under way
 DATABASE = "rocksdb"
 KEYS = "keys"
 VECTOR_GRAPHS = "vectors"  # the files of `features/vectors/graph_files.py`
@@ -72,14 +71,6 @@ class Folder:
         return int(self._content["level"])
 
     @property
-    def steps(self) -> list[str]:
-        return list(self._content["steps"])
-
-    @property
-    def is_migrating(self) -> bool:
-        return bool(self._content.get(MIGRATING))
-
-    @property
     def is_encrypted(self) -> bool:
         """Whether the directory has ever been opened with a key."""
         return self._content["encrypted"] or any((self.path / KEYS).glob("[0-9]*"))
@@ -101,13 +92,11 @@ class DataFolder(Folder):
         create: bool,
         now: float,
         level: int = format_level.OLDEST,
-        steps: Sequence[str] = (),
     ) -> None:
         """Lock the directory and check its format, making it first if `create`.
 
-        Raises FolderRefused. A new directory gets `now` (epoch seconds), the format `level`, and
-        the `steps` that it never needs. That of a cluster begins at the oldest level, and receives
-        the cluster's.
+        Raises FolderRefused. A new directory gets `now` (epoch seconds) and the format `level`.
+        That of a cluster begins at the oldest level, and receives the cluster's.
         """
         try:
             if create:
@@ -120,14 +109,10 @@ class DataFolder(Folder):
         with contextlib.ExitStack() as held:
             lock = held.enter_context(locked(path))
             if not (path / "FORMAT").exists():
-                _write_format(path, now, level, steps)
+                _write_format(path, now, level)
             content = read_format(path)
             check_format(path, content)
             super().__init__(path, content)
-            if self.is_migrating:
-                raise FolderRefused(
-                    f"the migration of {path} was interrupted: start its server, which finishes it"
-                )
             _sign(lock)
             if create:
                 make_private(path)
@@ -305,14 +290,13 @@ def check_format(folder: Path, content: dict[str, Any]) -> None:
         )
 
 
-def _write_format(folder: Path, now: float, level: int, steps: Sequence[str]) -> None:
+def _write_format(folder: Path, now: float, level: int) -> None:
     content = {
         "format": FORMAT_VERSION,
         "folder_id": str(machine.new_uuid()),
         "created": now,
         "level": level,
         "encrypted": False,
-        "steps": list(steps),
     }
     try:
         sync_mark.path_of(folder / DATABASE).touch(0o600)

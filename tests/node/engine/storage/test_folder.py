@@ -133,7 +133,6 @@ def test_the_format_file_is_one_line_that_a_person_can_read(tmp_path: Path) -> N
         "created": NOW,
         "level": 4,
         "encrypted": False,
-        "steps": [],
     }
 
 
