@@ -55,6 +55,8 @@ class TriggerReconcile(ObjectReconcile):
             record = await records.identify(its_pool, body, plan.subject(body["spec"]))
         asked = plan.request(plan.as_first_created(body, record), targets)
         asked["continues"] = plan.continues(record)
+        if context.is_shared(pool):
+            asked["team"] = context.namespace
         try:
             said = await context.ask(pool, "PUT", path, asked)
         except Blocked as held:

@@ -460,6 +460,7 @@ async def test_a_teams_trigger_uses_its_own_namespace_and_pauses_while_it_is_wit
 
     assert await calls_after_a_write(1) == 1
     assert shop.urls[0].startswith("http://handler.red.svc:80/")
+    assert [trigger.team for trigger in shop.music.service.triggers.values()] == ["red"]
     set_teams(kept)
     assert await red.look("Trigger", "Music") == "NamespaceNotAllowed"
     assert await calls_after_a_write(2) == 1

@@ -2,7 +2,8 @@
 
 Each is bound to a TableId, and follows that table's feed through all of its streams. Invariants: a
 table's trigger is made without regard to earlier ones, so no table's changes depend on their
-progress; only an object's first trigger sends, so its calls stay in order.
+progress; only an object's first trigger sends, so its calls stay in order; a team's trigger sends
+nothing of a table that has another owner.
 """
 
 from __future__ import annotations
@@ -31,6 +32,11 @@ def first(mapping: Trigger, owner: str, place: str) -> Trigger:
     """Return an object's first trigger, which begins as this new mapping would."""
     feed = replace(mapping.feed, last_label=AFTER_ALL_LABELS)
     return replace(mapping, feed=feed, function=owner, owner=owner, place=place)
+
+
+def is_withheld(table: Table, team: str | None) -> bool:
+    """Return whether a team's object must get nothing of a table, which may be deleted."""
+    return team is not None and table.owner not in (None, team)
 
 
 def follows(trigger: Trigger, table: Table) -> bool:

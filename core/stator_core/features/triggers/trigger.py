@@ -80,6 +80,7 @@ class Trigger(Record):
     limit: int | None = None  # its object's MaximumConcurrency
     place: str = ""  # the `Target.place` that gets its object's existing items
     number: int = 0  # its place among its object's triggers: see `objects.py`
+    team: str | None = None  # its object's namespace, if that is not the pool's
 
     @property
     def uuid(self) -> str:

@@ -42,7 +42,8 @@ from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
 _REQUIRED: Final = {"uid": str, "table": str, "mapping": dict}
-_PUT: Final = _REQUIRED | {"target": dict, "on_failure": dict, "limit": int, "continues": bool}
+_TARGETS: Final = {"target": dict, "on_failure": dict}
+_PUT: Final = _REQUIRED | _TARGETS | {"limit": int, "continues": bool, "team": str}
 _WITH_SCHEME: Final = {"url": str, "secrets": dict, "timeout_seconds": int}
 _TARGET: Final = {"url": str, "protocol": str, "timeout_seconds": int, "headers": dict}
 
@@ -125,7 +126,8 @@ class OperatorTriggers:
         else:
             self._bind(owner, target, on_failure)
             wanted = [self._first(owner, members, target)]
-        wanted = [replace(trigger, limit=members.get("limit") or None) for trigger in wanted]
+        limit, team = members.get("limit"), members.get("team")
+        wanted = [replace(trigger, limit=limit, team=team) for trigger in wanted]
         if changed := [trigger for trigger in wanted if self._differs(trigger)]:
             await self._service.save(*changed)
         if not objects.follows(wanted[-1], self._table(members)):
@@ -160,7 +162,7 @@ class OperatorTriggers:
             self._bind(owner, target if is_same else None, on_failure)
             raise
         self._bind(owner, target, on_failure)
-        if (table := self._catalog.visible(members["table"])) is None:
+        if (table := self._visible(members)) is None:
             return [*earlier, last]
         if objects.follows(last, table):
             return [*earlier, mappings.with_latest_stream(last, table)]
@@ -185,9 +187,12 @@ class OperatorTriggers:
         new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
         return objects.first(new, owner, place)
 
+    def _visible(self, members: Members) -> Table | None:
+        table = self._catalog.visible(members["table"])
+        return None if table is None or objects.is_withheld(table, members.get("team")) else table
+
     def _table(self, members: Members) -> Table:
-        name = members["table"]
-        table = self._catalog.visible(name)
+        name, table = members["table"], self._visible(members)
         if table is None or table.status == "DELETING":
             text = f"its pool has no table {name}: see `kubectl get tables`"
             raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)

@@ -56,6 +56,7 @@ INCOMPLETE_SECONDS: Final = 5.0  # An election takes less, and is no problem.
 INCOMPLETE: Final = "A partition of the table has no leader that answers, so its lag is not known"
 KEY_DISABLED: Final = "KMS key disabled error: nothing is sent until the table's key is available"
 BEHIND_EARLIER: Final = "An earlier trigger of its object has older changes left to send"
+OF_ANOTHER: Final = "Its table belongs to another namespace"
 LOSSES: Final = {
     progress.MISSED: "have left the stream undelivered",
     progress.DROPPED: "were dropped: its table of dead letters is full",
@@ -322,7 +323,13 @@ class TriggerService:
         held = {trigger.uuid: KEY_DISABLED for trigger in enabled if self._lacks_key(trigger)}
         for _, *later in objects.by_owner(self.triggers.values()).values():
             held |= {trigger.uuid: BEHIND_EARLIER for trigger in later if trigger.is_enabled}
-        return held
+        return held | {
+            trigger.uuid: OF_ANOTHER for trigger in enabled if self._is_withheld(trigger)
+        }
+
+    def _is_withheld(self, trigger: Trigger) -> bool:
+        table = self.last_table_of(trigger) if trigger.team else None
+        return table is not None and objects.is_withheld(table, trigger.team)
 
     def _remove_finished(self) -> None:
         """Remove each object's first trigger if a later one waits, and it has no more to send."""
@@ -331,7 +338,8 @@ class TriggerService:
                 continue
             status = self.statuses[first.uuid]
             is_sent = status.is_settled and status.is_complete and not status.progress.has_more
-            if is_sent or self._clock.now() - first.ended >= STREAM_RETENTION_SECONDS:
+            has_expired = self._clock.now() - first.ended >= STREAM_RETENTION_SECONDS
+            if is_sent or has_expired or self._is_withheld(first):
                 self.store_counts()  # It logs the last losses.
                 self._remove(first.uuid)
 

@@ -27,7 +27,7 @@ GOLDEN = (
     '"record_age_seconds":-1,"bisects":false,"tumbling_window_seconds":0,'
     '"reports_failures":false,"patterns":["p"],"has_microseconds":false},'
     '"is_enabled":true,"shown":{},"owner":"","ended":null,'
-    '"qualifier":null,"tags":{},"limit":null,"place":"","number":0}'
+    '"qualifier":null,"tags":{},"limit":null,"place":"","number":0,"team":null}'
 )
 
 

@@ -212,6 +212,45 @@ async def test_an_undeleted_table_is_another_table_though_it_has_the_same_feed(m
     assert [feed.uuid for feed in music.table.triggers] == [new["uuid"]] != [old["uuid"]]
 
 
+async def give_table(music, owner):
+    music.process.life.save(music.table.changed(owner=owner))
+    await asyncio.sleep(2)
+
+
+@in_one_process
+async def test_a_team_gets_no_trigger_for_anothers_table_neither_first_nor_next(music):
+    await give_table(music, "blue")
+    with pytest.raises(Refused, match="has no table"):
+        await put(music, team="shop")
+    await give_table(music, "shop")
+    old = await put(music, team="shop")
+
+    await new_table(music)
+    await give_table(music, "blue")
+    await music.put(1)
+    with pytest.raises(Refused, match="has no table"):
+        await put(music, team="shop")
+
+    await music.has_taken()
+    assert [*music.service.triggers] == [old["uuid"]]
+
+
+@in_one_process
+async def test_a_team_gets_nothing_of_a_table_that_it_gave_away_even_when_the_name_is_back(music):
+    await give_table(music, "shop")
+    await put(music, team="shop")
+    await music.put(1)
+    await give_table(music, "blue")
+    await music.put(2)
+
+    await new_table(music)
+    await give_table(music, "shop")
+    await music.put(3)
+    await put(music, team="shop")
+
+    await music.has_taken(1, 3)
+
+
 @in_one_process
 async def test_a_next_table_without_a_stream_is_waited_for(music):
     await reconcile(music, 1)
