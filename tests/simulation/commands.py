@@ -236,10 +236,10 @@ class Commands:
         if self.cluster.shape.supervised:
             return  # The supervisor would take it back.
         described = table.from_json(replica["table"])
-        changed = described.changed(tags=(("description", str(self._descriptions)),))
         # Now and then one that has come late.
-        epoch = replica["description_epoch"] - (self._chance.random() < 0.2)
-        members = {"epoch": epoch, "table": table.to_json(changed)}
+        revision = described.revision + (-1 if self._chance.random() < 0.2 else 1)
+        tags = (("description", str(self._descriptions)),)
+        members = {"table": table.to_json(described.changed(tags=tags, revision=revision))}
         await self._change("describe", replica, OperationCode.DESCRIBE, members)
 
     async def _set_time_to_live(self, replica: dict[str, Any]) -> None:
@@ -247,8 +247,8 @@ class Commands:
         described = table.from_json(replica["table"])
         setting = self.settings.get(described.name)
         if setting is not None and described.time_to_live != setting:
-            changed = table.to_json(described.changed(time_to_live=setting))
-            members = {"epoch": replica["description_epoch"], "table": changed}
+            changed = described.changed(time_to_live=setting, revision=described.revision + 1)
+            members = {"table": table.to_json(changed)}
             await self._change("time to live", replica, OperationCode.DESCRIBE, members)
 
     async def _add_learner(self, replica: dict[str, Any], node_id: str) -> None:

@@ -198,7 +198,7 @@ class SmallCluster:
         """The supervisor, and what a gateway has of it."""
         parts = self.catalog, self.view, clock, CONFIGURATION
         self.supervisor = Supervisor(self.leadership, *parts)
-        describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
+        describe, archive = self.supervisor.descriptions.is_acknowledged, self.object_store.archive
         partitions = ClusterPartitions(self.view, describe, clock)
         self.archive_manager = ArchiveManager(
             self.store, self.catalog, partitions, archive, clock, probes=True
@@ -299,7 +299,7 @@ class SmallCluster:
         await self.active(name)
 
     async def active(self, name: str = "Music") -> None:
-        """Wait until the table, and every index of it, is ACTIVE."""
+        """Wait until the table, and every index of it, is ACTIVE, also at its leaders."""
 
         def is_active() -> bool:
             table = self.catalog.tables[name]
@@ -308,6 +308,9 @@ class SmallCluster:
             )
 
         await self.until(is_active)
+        await self.until(
+            lambda: not self.supervisor.descriptions.lacking(self.catalog.tables[name])
+        )
 
     async def split_in_two(self, child_id: int = 2) -> None:
         """Split partition 1 of Music in the middle, and wait until the gateway knows of it."""

@@ -1,6 +1,6 @@
 """Writes the catalog's descriptors anew, so that no later start has to convert them.
 
-Partitions keep theirs until their state next changes. Nothing compares those stored bytes.
+Each also gets its first revision from the pool's counter, so the partitions are sent it anew.
 """
 
 from __future__ import annotations
@@ -13,10 +13,18 @@ import orjson
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import successor
 from stator_core.model.tables import table
-from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, descriptor_in
+from stator_node.engine.tables.catalog import (
+    DELETED_PREFIX,
+    REVISIONS_KEY,
+    TABLE_PREFIX,
+    descriptor_in,
+    descriptor_operation,
+    revisions_operation,
+)
 from stator_node.interfaces import ItemStore, Operation
 
 _PREFIXES: Final = TABLE_PREFIX, DELETED_PREFIX
+MIGRATED_REVISIONS: Final = 10**11  # `table_descriptor.py` gives only lower ones.
 
 
 def changes(store: ItemStore) -> Iterator[list[Operation]]:
@@ -28,3 +36,21 @@ def changes(store: ItemStore) -> Iterator[list[Operation]]:
                 continue  # The catalog names it when it is read.
             if payload != item_format.payload_of(key, stored):
                 yield [("meta", key, item_format.encode_record(key, payload))]
+
+
+def revisions(store: ItemStore) -> Iterator[list[Operation]]:
+    """Put every record above its copies, which a release may have changed before the record."""
+    last = max(int.from_bytes(store.get_from("meta", REVISIONS_KEY) or b""), MIGRATED_REVISIONS)
+    for prefix in _PREFIXES:
+        for key, stored in store.cursor("meta", prefix, successor(prefix)):
+            try:
+                record = descriptor_in(key, stored)
+            except (item_format.Damaged, ValueError):
+                continue
+            if record.revision > MIGRATED_REVISIONS:
+                continue
+            last += 1
+            yield [
+                descriptor_operation(key, record.changed(revision=last)),
+                revisions_operation(last),
+            ]

@@ -26,4 +26,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "table specs": "stator_node.migrations.table_specs:changes",
     "objects' triggers": "stator_node.migrations.object_triggers:changes",
     "owners": "stator_node.migrations.owners:changes",
+    "revisions": "stator_node.migrations.catalog:revisions",
 }

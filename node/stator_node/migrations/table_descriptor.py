@@ -2,6 +2,9 @@
 
 It has the members of 0.1.0. Each later field is a tag that begins with `aws:`, the access revision
 stands in front of `resource_policy`, and flags are texts in the tag `aws:history`.
+
+It has no revision. The archive and the partitions still need the order that it had, so it gets a
+small one, which is 0 for a living table whose access never changed. `catalog.py` goes on above.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ _OTHER_TAGS: Final = (
     "aws:vectors",
 )
 _ACCESS_REVISION: Final = re.compile(r"aws:access ([1-9][0-9]{0,17})(?: .*)?", re.DOTALL)
+_STAGES: Final = 4
 
 
 def from_version_1(stored: Json) -> Json:
@@ -61,9 +65,19 @@ def from_version_1(stored: Json) -> Json:
         index | {"vector": vectors.get(index["name"])} for index in stored["global_indexes"]
     ]
     # The rest of this member is a text that 0.1.0 took unchecked. It was never in force or shown.
-    if revised := _ACCESS_REVISION.fullmatch(members.pop("resource_policy", None) or ""):
-        members["access_revision"] = int(revised[1])
+    revised = _ACCESS_REVISION.fullmatch(members.pop("resource_policy", None) or "")
+    members["revision"] = (int(revised[1]) if revised else 0) * _STAGES + _stage_of(members)
+    if members.get("undeletion"):
+        members["undeletion"].pop("name_order", None)
     return members | _fields_in_history(orjson.loads(hidden.get("aws:history", "[]")))
+
+
+def _stage_of(members: Json) -> int:
+    """Return 0 to 3 for living, DELETING, kept and purged. An undeletion changed the access."""
+    if members["status"] != "DELETED":
+        return 1 if members["status"] == "DELETING" else 0
+    is_kept = (members.get("deletion") or {}).get("kept_until") is not None
+    return 2 if is_kept else 3
 
 
 def _fields_in_history(history: list[tuple[str, float]]) -> Json:

@@ -19,7 +19,6 @@ from stator_core.model.tables.table import Table
 from stator_node import machine, periodic
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.fresh_polls import FreshPolls
-from stator_node.engine.cluster_client.partial_changes import ShownTables
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import RecentKeys
 from stator_node.engine.cluster_client.view import ClusterView
@@ -104,7 +103,7 @@ async def _serve(settings: GatewaySettings) -> int:
     def shown(table: Table) -> TableStatistics:
         return replace(view.statistics(table), encryption=status.of_nodes(view.nodes.values()))
 
-    reading = TableReading(partial(ShownTables, view), shown, clock, settings.account)
+    reading = TableReading(view.all_tables, shown, clock, settings.account)
     remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)

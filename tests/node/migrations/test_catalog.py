@@ -42,3 +42,14 @@ def test_what_cannot_be_read_is_left_as_it_is():
     store.write([("meta", b"table/Damaged", b"rubbish")], sync=True)
 
     assert list(catalog.changes(store)) == []
+
+
+def test_records_and_all_later_saves_are_above_every_migrated_copy():
+    store = store_with({b"table/Music": (RECORDS / "table-0.5.0.json").read_bytes()})
+
+    control_records.migrate(store)
+
+    migrated = Catalog(store)
+    record = migrated.tables["Music"]
+    migrated.remove("Music")
+    assert catalog.MIGRATED_REVISIONS < record.revision < Catalog(store).save(record).revision

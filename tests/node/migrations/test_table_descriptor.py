@@ -49,7 +49,7 @@ def test_each_disguise_of_0_5_0_becomes_a_field():
         tags=(("a", "1"),),
         stream_tags=(("a", "2"),),
         policies=(ResourcePolicy("{}", "7"),),
-        access_revision=3,
+        revision=12,
         fill=Fill(defers_indexes=True),
         archive_timeline="owner/line",
         recovery_days=7,
@@ -75,3 +75,15 @@ def test_the_tag_of_dated_shards_holds_only_for_the_stream_that_it_names():
     table = from_json(written_by("0.5.0") | {"latest_stream_label": "later"})
 
     assert not table.stream.has_dated_shard_ids
+
+
+def test_the_descriptions_of_a_release_keep_their_order():
+    def revision(access, status, kept_until=None):
+        stored = written_by("0.5.0") | {"status": status, "resource_policy": f"aws:access {access}"}
+        deletion = {"time": 1.0, "cause": "REQUESTED", "reason": "", "kept_until": kept_until}
+        stored["tags"] = [["aws:deletion", orjson.dumps(deletion).decode()]]
+        return from_json(stored).revision
+
+    steps = (1, "ACTIVE"), (1, "DELETING"), (1, "DELETED", 9.0), (1, "DELETED"), (2, "ACTIVE")
+
+    assert [revision(*step) for step in steps] == [4, 5, 6, 7, 8]

@@ -29,6 +29,7 @@ SPARE_NODES = ("few steps", "spare nodes", "no regions")
 RESENDING = ("one process", "no regions", "deduplication")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
 EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
+RECORD_WINS = ("quorum_recovery/catalog.py", "max([*own, *reported],", "max(own or reported,")
 
 
 class Fix(NamedTuple):
@@ -146,11 +147,9 @@ FIXES = {
             "indexes amid faults",
         ),
         [
-            (
-                "supervisor/table_work.py",
-                "_described(after, is_outdated)",
-                "_described(after, bool)",
-            ),
+            ("supervisor/descriptions.py", 'status != "DELETING":  #', 'status == "ACTIVE":  #'),
+            ("supervisor/descriptions.py", "self.send(present)", "self.send(record)"),
+            ("supervisor/table_work.py", "= partial(self._is_outdated, record)", "= bool"),
         ],
     ),
     "scrub-rebuilds-again-and-again": Fix(
@@ -229,7 +228,7 @@ FIXES = {
         ),
         [
             ("replicas/memberships.py", "return added / 1000 >", "return False and added >"),
-            ("replicas/memberships.py", "if not _is_newer(other, table):", "if True:"),
+            RECORD_WINS,
         ],
     ),
     "giving-up-deletes-last-copy": Fix(
@@ -279,7 +278,8 @@ FIXES = {
         "CREATING|a job goes on|is not being filled",
         (*SPARE_NODES, *_missed("job")),
         [
-            ("quorum_recovery/catalog.py", "table = min(every,", "table = before or min(every,"),
+            RECORD_WINS,
+            ("supervisor/recoveries.py", "|= _activated(found.tables, view)", "|= {}"),
             ("jobs/jobs.py", "                reconcile(job, rewind)", "                pass"),
         ],
     ),

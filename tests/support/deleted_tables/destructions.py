@@ -28,7 +28,6 @@ GUARDED = {
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
             *("model/tables/deleted", "table_work delete", "migrations/deleted_feeds changes"),
-            "quorum_recovery/catalog _newest corrections",
         ),
     ),
     "table's record": Guarded(

@@ -3,7 +3,6 @@
 from stator_core.model.evidence.purges import purge_requested
 from stator_core.model.tables.deleted import table_deleted, table_undeleted
 from stator_core.model.tables.deletion import Deletion
-from stator_core.model.tables.deletion_order import with_name_order
 from stator_core.model.tables.status import table_active
 from stator_node.engine.supervisor.deleted_tables import check_whole
 from support.engine.two_tables import TwoTables
@@ -13,16 +12,16 @@ DELETION = Deletion(1_000.0, "REQUESTED", "DeleteTable", 1_060.0)
 
 
 def deleting(table):
-    return table.changed(status="DELETING", deletion=DELETION)
+    return table.changed(status="DELETING", deletion=DELETION, revision=table.revision + 1)
 
 
 def kept(table):
-    return table_deleted(deleting(table))
+    return table_deleted(deleting(table)).changed(revision=table.revision + 2)
 
 
-def undeleted(table, name="Back", name_order=50):
+def undeleted(table, name="Back"):
     new = table_undeleted(kept(table), name, "id-of-the-undeleted", 1_030.0)
-    return table_active(with_name_order(new, name_order))
+    return table_active(new).changed(revision=table.revision + 50)
 
 
 class KeepingCluster(TwoTables):

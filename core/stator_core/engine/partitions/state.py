@@ -26,8 +26,6 @@ from stator_core.model.formats import change_format, transaction_format
 from stator_core.model.formats.entry_format import StoredFamily
 from stator_core.model.keys.bounds import bound_key
 from stator_core.model.tables import table
-from stator_core.model.tables.deletion_order import deletion_order
-from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 
@@ -130,17 +128,20 @@ class PartitionState:
             raise ValueError(f"{self._name} is of the table with the id {self.table.table_id}")
 
     def check_description(self, description: Table) -> None:
-        """Raise ValueError for one of another table, or one that has missed a step of deletion.
+        """Raise ValueError for one of another table, or of an earlier revision.
 
-        So no supervisor opens a closed stream, purges an undeleted table or revives a purged one.
+        A quorum recovery gives new revisions to records that may have gone back. Even then no
+        supervisor opens a closed stream, purges an undeleted table or revives a purged one.
         """
         self.check_table(description.first_table_id)
+        if description.revision < self.table.revision:
+            raise ValueError(f"{self._name} has revision {self.table.revision} already")
         if description.undeletions < self.table.undeletions:
             raise ValueError(f"{self._name} has been undeleted since")
         if self.is_of_deleted and self.table.deletion is not None:
-            if self.is_purged and stage_of(description) is not Stage.PURGED:
+            if self.is_purged and (description.status != DELETED or description.is_kept):
                 raise ValueError(f"{self._name} has been purged")
-            if deletion_order(description) < deletion_order(self.table):
+            if description.status != DELETED and description.undeletions == self.table.undeletions:
                 raise ValueError(f"{self._name} has been deleted since")
 
     def check_beside(self, other: PartitionState) -> None:

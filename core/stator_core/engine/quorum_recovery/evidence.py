@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from stator_core.evidence import Evidence
-from stator_core.model.tables.deletion_order import deletion_order, name_order
 from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
 
@@ -24,13 +23,9 @@ class DeletionReported(RecoveryEvidence):
         return "a quorum recovery found that its partitions had been told so"
 
 
-def deletion_reported(recorded: Table | None, reported: Table) -> DeletionReported | None:
-    """Return the evidence if a partition reports a deletion or purge that the catalog lacks.
-
-    A partition is told of one only once it is recorded.
-    """
-    is_news = recorded is None or deletion_order(reported) > deletion_order(recorded)
-    return DeletionReported(reported) if is_news and stage_of(reported) > Stage.LIVING else None
+def deletion_reported(newest: Table) -> DeletionReported | None:
+    """Return the evidence if a table's greatest revision has a deletion, which was committed."""
+    return DeletionReported(newest) if stage_of(newest) > Stage.LIVING else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +37,7 @@ class NameTaken(RecoveryEvidence):
 
 def name_taken(table: Table, holder: Table | None) -> NameTaken | None:
     """Return the evidence if `holder` has taken the table's name, which only a deletion frees."""
-    return NameTaken(table) if holder and name_order(holder) >= name_order(table) else None
+    return NameTaken(table) if holder and holder.revision >= table.revision else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -132,7 +132,13 @@ def _with_new_indexes(table: Table, names: Collection[str], identifiers: Iterato
     new = {it.identifier: next(identifiers) for it in table.global_indexes if it.name in names}
     backfilling = None if table.status == "CREATING" and not table.undeletions else False
     indexes = (
-        replace(each, identifier=new[each.identifier], status="CREATING", backfilling=backfilling)
+        replace(
+            each,
+            identifier=new[each.identifier],
+            status="CREATING",
+            backfilling=backfilling,
+            is_filled=False,
+        )
         if each.identifier in new
         else each
         for each in table.global_indexes

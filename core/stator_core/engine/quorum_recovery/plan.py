@@ -247,7 +247,7 @@ class _Planner:
             for each in survey.indexed
             if each.identifier in recorded or each.identifier >= newest.next_identifier
         )
-        return sorted(found, key=lambda each: (each[0].name_order, not each[0].may_have_gaps))
+        return sorted(found, key=lambda each: (each[0].undeletions, not each[0].may_have_gaps))
 
     def _keyspaces(self) -> Collection[tuple[Keyspace, str]]:
         """Return all tables and indexes, each with a node that has its table's description."""
@@ -260,10 +260,10 @@ class _Planner:
         held = ((it.keyspace, it.node_id) for some in self._by_keyspace.values() for it in some)
         for each in (*held, *indexed.values()):  # Any may have missed an undeletion.
             known = found.get(each[0].identifier, each), each
-            found[each[0].identifier] = max(known, key=lambda it: it[0].name_order)
-        oldest_first = sorted((keyspace for keyspace, _ in found.values()), key=_name_order)
-        newest = {each.name: _name_order(each) for each in oldest_first}
-        return [(_told_apart(keyspace, newest), node_id) for keyspace, node_id in found.values()]
+            found[each[0].identifier] = max(known, key=lambda it: it[0].undeletions)
+        orders = _name_orders([keyspace for keyspace, _ in found.values()])
+        newest = {each.name: orders[each] for each in sorted(orders, key=orders.__getitem__)}
+        return [(_told_apart(it, orders[it], newest), node_id) for it, node_id in found.values()]
 
     def _plan_keyspace(self, keyspace: Keyspace, describing_node: str) -> None:
         held = self._by_keyspace[keyspace.identifier]
@@ -338,14 +338,21 @@ def _of_tokens(loss: Loss) -> Loss:
     return loss._replace(keyspace=TOKENS, outcome=outcome)
 
 
-def _name_order(keyspace: Keyspace) -> tuple[int, int]:
-    return max(keyspace.name_order, keyspace.identifier), keyspace.identifier
+def _name_orders(keyspaces: list[Keyspace]) -> dict[Keyspace, tuple[int, int]]:
+    """Order the holders of names by their tables' greatest revisions, then by their own age."""
+    revisions: dict[tuple[int, str], int] = defaultdict(int)
+    for each in keyspaces:
+        table = each.table_identifier, each.table_name
+        revisions[table] = max(revisions[table], each.revision)
+    return {it: (revisions[it.table_identifier, it.table_name], it.identifier) for it in keyspaces}
 
 
-def _told_apart(keyspace: Keyspace, newest: dict[str, tuple[int, int]]) -> Keyspace:
+def _told_apart(
+    keyspace: Keyspace, order: tuple[int, int], newest: dict[str, tuple[int, int]]
+) -> Keyspace:
     """Mark one as deleted if a later one has its name. A kept one is marked already."""
     owner = max(newest[keyspace.name], newest.get(keyspace.table_name, (0, 0)))
-    is_replaced = _name_order(keyspace) < owner and not keyspace.is_kept
+    is_replaced = order < owner and not keyspace.is_kept
     return keyspace.marked_deleted() if is_replaced else keyspace
 
 

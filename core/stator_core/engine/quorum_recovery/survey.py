@@ -10,7 +10,6 @@ from typing import Any
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.quorum_recovery.record import OF_DELETED, Recovery
-from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
@@ -23,7 +22,8 @@ class Keyspace:
     - `may_have_gaps`: its partitions are being created or destroyed.
     - `is_disposable`: an empty partition in a gap loses no item that a client could read.
     - `strong_group` names the log that a strong table shares with other Regions.
-    - `is_kept`: its table is deleted and kept. `name_order` is that of an undeleted table.
+    - `is_kept`: its table is deleted and kept.
+    - `table_identifier`, `revision` and `undeletions` are those of its table's description.
     - `is_stream`: its table is deleted and not kept, so only its streams can be read.
     """
 
@@ -35,8 +35,10 @@ class Keyspace:
     is_archived: bool = False
     strong_group: str = ""
     is_kept: bool = False
-    name_order: int = 0
     is_stream: bool = False
+    table_identifier: int = 0
+    revision: int = 0
+    undeletions: int = 0
 
     @property
     def is_index(self) -> bool:
@@ -68,8 +70,12 @@ def keyspace_of(table: Table, identifier: int) -> Keyspace:
     found = _keyspace_of(table.changed(status="ACTIVE") if is_whole else table, identifier)
     if table.is_kept:
         found = replace(found, is_disposable=True)
-    if table.undeletion is not None:
-        found = replace(found, name_order=name_order(table))
+    found = replace(
+        found,
+        table_identifier=table.identifier,
+        revision=table.revision,
+        undeletions=table.undeletions,
+    )
     return replace(found.marked_deleted(), is_kept=True) if stage_of(table) is Stage.KEPT else found
 
 

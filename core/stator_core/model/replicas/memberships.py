@@ -26,32 +26,6 @@ def has_forgotten(table: Table, added: float) -> bool:
     return added / 1000 > known_until and not _left_unmarked(table)
 
 
-def with_newer_replicas(table: Table, other: Table) -> Table:
-    """Take the replicas of another description of this table, if they are provably newer."""
-    if not _is_newer(other, table):
-        return table
-    if other.replication and other.stream_view != table.stream_view:
-        table = table.changed(stream=other.stream, latest_stream_label=other.latest_stream_label)
-    return table.changed(
-        replication=other.replication,
-        parted=other.parted,
-        marks=other.marks,
-        has_guard=table.has_guard or other.has_guard,
-    )
-
-
-def _is_newer(table: Table, than: Table) -> bool:
-    if _parted_at(table) != _parted_at(than):
-        return _parted_at(table) > _parted_at(than)
-    newer, older = Agreement.of(table), Agreement.of(than)
-    if newer is None or older is None:
-        return newer is not None and not _left_unmarked(than)
-    if newer.own != older.own or newer.facts == older.facts:
-        return False
-    older.merge(newer.facts)
-    return older.facts == newer.facts
-
-
 def _parted_at(table: Table) -> float:
     return mark.since if (mark := table.marks.get(PARTED)) else 0.0
 

@@ -84,7 +84,6 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         # It gets no more items, but its partitions may have to fill its indexes before it serves.
         fill=Fill(is_done=True) if kept.deletion.is_unfinished else None,
         parted=PARTED_BY_LEAVING if kept.deletion.was_replica else kept.parted,
-        access_revision=kept.access_revision + 1,
         deletion=None,
         undeletion=Undeletion(kept.undeletions + 1, kept.first_table_id, _former(kept, now)),
     )

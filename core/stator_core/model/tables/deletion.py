@@ -42,10 +42,9 @@ class FormerTable(Record):
 class Undeletion(Record):
     """A table's undeletions.
 
-    `count` orders its descriptions. Partitions know the table by `first_table_id`.
+    Requests carry `count`. Partitions know the table by `first_table_id`.
     """
 
     count: int
     first_table_id: str
     former: tuple[FormerTable, ...] = ()  # the last is the table that was undeleted
-    name_order: int = 0  # an identifier that the catalog spent on it: see `deletion_order.py`

@@ -141,12 +141,17 @@ def index_backfilling(table: Table, name: str) -> Table:
     return _rested(with_index(table, replace(index, backfilling=True)))
 
 
+def index_filled(table: Table, name: str) -> Table:
+    """Return the table once all items are in its new index `name`, which may then be read."""
+    return with_index(table, replace(global_index_of(table, name), is_filled=True))
+
+
 def index_active(table: Table, name: str) -> Table:
     """Return the table with its new index `name` complete, and without Backfilling."""
     index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
-    return _rested(with_index(table, replace(_settled(index), backfilling=None)))
+    return _rested(with_index(table, replace(_settled(index), backfilling=None, is_filled=False)))
 
 
 def index_removed(table: Table, name: str) -> Table:

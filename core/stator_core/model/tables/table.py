@@ -122,6 +122,7 @@ class Index(Record):
     on_demand_throughput: OnDemandThroughput | None = None
     warm_throughput: tuple[int, int] | None = None  # (read units, write units) per second
     vector: VectorDefinition | None = None
+    is_filled: bool = False  # Its backfill is complete, and it is about to be ACTIVE.
 
     @property
     def defined_attributes(self) -> tuple[KeyAttribute, ...]:
@@ -252,7 +253,6 @@ class Table(Record):
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
     policies: tuple[ResourcePolicy, ...] = ()
-    access_revision: int = 0  # counts the changes of `policies` and `tags`
     fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
     archive_timeline: str | None = None  # where in the archive its changes go
@@ -270,9 +270,10 @@ class Table(Record):
     triggers: tuple[TableTrigger, ...] = ()
     deletion: Deletion | None = None
     undeletion: Undeletion | None = None
-    # Given by the catalog at each save, from the pool's one counter. 0: from before revisions.
+    # Given by the catalog at each save, from the pool's one counter: see `revisions.py`.
     # Descriptions that say the same are equal, whatever their revisions.
     revision: int = field(default=0, compare=False)
+    is_provisional: bool = False  # only in a copy: see `revisions.in_force`
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -422,12 +423,6 @@ class Table(Record):
     def changed(self, **changes: Any) -> Table:
         """Return a copy with these fields changed."""
         return replace(self, **changes)
-
-    def succeeding(self, before: Table) -> Table:
-        """Return this as the next description, with a new `access_revision` if access changes."""
-        if (self.policies, self.tags) == (before.policies, before.tags):
-            return self
-        return replace(self, access_revision=before.access_revision + 1)
 
     def unarchived(self) -> Table:
         """Return a copy whose changes are not archived."""

@@ -1,16 +1,14 @@
-"""Chooses among the descriptions of a table that its replicas report.
+"""Keeps the greatest revision of each table's description that a view has heard of.
 
 Gateways authorize by a description's policies and tags, and a replica that was unavailable reports
-old ones. Within a partition `description_epoch` orders the descriptions. Between partitions only
-`Table.access_revision` and `deletion_order` do. Invariant: a view never goes back to older policies
-or tags, or to a name that the table has given up.
+old ones. Invariant: a view never goes back to an earlier revision.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from stator_core.model.tables.deletion_order import furthest
+from stator_core.model.tables.revisions import in_force, newest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
@@ -20,63 +18,35 @@ class NewestDescriptions:
     """Remembers the newest descriptions: a node that has lost power briefly reports older ones."""
 
     def __init__(self) -> None:
-        # By table identifier and partition id: the description's epoch, and the description.
-        self._newest: dict[int, dict[int, tuple[int, Table]]] = {}
+        self._newest: dict[int, Table] = {}  # by identifier
         self._confirmed: set[int] = set()
-        # By table identifier: the supervisor's description, while it is ahead of all partitions.
-        self.recorded: dict[int, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
+
+    def learn(self, record: Table) -> None:
+        """Note a committed record of the catalog, which partitions without a leader lack."""
+        known = self._newest.get(record.identifier)
+        if known is None or record.revision > known.revision:
+            self._newest[record.identifier] = in_force(record)
 
     def choose(
         self, identifier: int, replicas: Sequence[ReportedReplica], led: Iterable[int]
     ) -> tuple[bool, Table] | None:
-        """Return whether the chosen description's partition is among `led`, and that description.
+        """Return whether any partition is among `led`, and the table's description.
 
         Returns None for a deleted table, since another table may have its name by now.
         """
-        before, newest = self._newest.get(identifier, {}), dict[int, tuple[int, Table]]()
-        for each in sorted(replicas, key=lambda each: each.leads):
-            partition_id, epoch = each.descriptor.partition_id, each.description_epoch
-            known = newest.get(partition_id) or before.get(partition_id)
-            newest[partition_id] = known if known and known[0] > epoch else (epoch, each.table)
-            if each.is_unconfirmed and newest[partition_id][0] == epoch:
-                # It may have missed a Deny that this view has seen.
-                seen = newest[partition_id], *before.values(), *filter(None, [known])
-                newest[partition_id] = (
-                    epoch,
-                    max((it for _, it in seen), key=lambda it: it.access_revision),
-                )
-        self._newest[identifier], has_leader = newest, set(led)
-        found = [(partition_id in has_leader, table) for partition_id, (_, table) in newest.items()]
-        if not found:
+        if not replicas:
             return None
-        if not has_leader:  # Then no partition can hear of a deletion or an undeletion.
-            count = max(table.undeletions for _, table in found)
-            others = filter(None, (self.recorded.get(identifier), self.deleted.get(identifier)))
-            found += [
-                (False, it) for it in others if it.status == DELETED or it.undeletions > count
-            ]
-        last = furthest(table for _, table in found)
-        if last.status == DELETED:
-            self.deleted[identifier] = last
+        table = max(replicas, key=_rank).table
+        table = self._newest[identifier] = newest([table, self._newest.get(identifier, table)])
+        if table.status == DELETED:
+            self.deleted[identifier] = table
             return None
         self.deleted.pop(identifier, None)
-        leads, table = max(found, key=lambda it: (it[1].undeletions, it[1].access_revision, it[0]))
-        return leads, self._with_recorded_access(table)
-
-    def _with_recorded_access(self, table: Table) -> Table:
-        newer = self.recorded.get(table.identifier)
-        if newer is None or newer is table or newer.undeletions > table.undeletions:
-            return table  # An undeleted table's policies name its new ARN.
-        if newer.access_revision <= table.access_revision:
-            self.recorded.pop(table.identifier, None)
-            return table
-        revision = newer.access_revision
-        return table.changed(policies=newer.policies, tags=newer.tags, access_revision=revision)
+        return bool(set(led)), table
 
     def forget(self, identifier: int) -> None:
         self._newest.pop(identifier, None)
-        self.recorded.pop(identifier, None)
         self.deleted.pop(identifier, None)
         self._confirmed.discard(identifier)
 
@@ -99,3 +69,9 @@ class NewestDescriptions:
                 self._confirmed.add(identifier)
                 return True
         return False
+
+
+def _rank(replica: ReportedReplica) -> tuple[int, bool, bool, int]:
+    """Equal revisions differ only in a recovered replica, or until migrated ones are replaced."""
+    is_confirmed = not replica.is_unconfirmed
+    return replica.table.revision, is_confirmed, replica.leads, replica.description_epoch

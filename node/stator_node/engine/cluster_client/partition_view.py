@@ -20,7 +20,6 @@ from stator_core.engine.partitions.descriptor import PartitionDescriptor, Role
 from stator_core.engine.partitions.map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.feeds.deleted_tables import names_with_policies
-from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
@@ -183,12 +182,10 @@ class PartitionView:
         ]
 
     def learn_access(self, recorded: Iterable[Table]) -> None:
-        """Use these descriptions' policies, tags and deletions from now on, if they are newer."""
+        """Use these committed records from now on, if their revisions are greater."""
         for table in recorded:
-            known = self._newest.recorded.get(table.identifier, table)
-            if table.access_revision >= known.access_revision:  # Answers may overtake each other.
-                self._newest.recorded[table.identifier] = table
-                self._changed.add(table.identifier)
+            self._newest.learn(table)
+            self._changed.add(table.identifier)
         if self._changed:
             self._combine()
 
@@ -287,12 +284,10 @@ class PartitionView:
             return
         self.hints.keep_only(self.maps.values())
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
-        by_name: dict[str, tuple[bool, Table]] = {}
-        for leads, described in self._described.values():
-            known = by_name.get(described.name)
-            if known is None or (leads, name_order(described)) > (known[0], name_order(known[1])):
-                by_name[described.name] = leads, described
-        self.tables = {name: described for name, (_, described) in by_name.items()}
+        # A name belongs to the table that claims it with the greatest revision.
+        described = (table for _, table in self._described.values())
+        oldest_first = sorted(described, key=lambda table: (table.revision, table.identifier))
+        self.tables = {table.name: table for table in oldest_first}
         self.undeletion_flags = flags_by_identifier(self.tables.values())
         guarded = [it for it in (*self.tables.values(), *self.deleted.values()) if it.is_guarded]
         self.guarded = {each for table in guarded for each in identifiers_of(table)}

@@ -10,8 +10,6 @@ from dataclasses import dataclass, field, fields
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
-import orjson
-
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import Generation, PartitionDescriptor
@@ -191,13 +189,9 @@ class ReportedReplica(ReplicaMembers):
         """See `PartitionState.is_unconfirmed`."""
         return partition_state.is_unconfirmed_epoch(self.description_epoch)
 
-    def describes(self, wanted: Table) -> bool:
-        """Return whether the replica holds exactly this description of its table."""
-        if self.table == wanted:
-            return True
-        # Where `wanted` has plain JSON, it may have tuples that have come back as lists.
-        written = orjson.loads(orjson.dumps(table_format.to_json(wanted)))
-        return bool(self.received["table"] == written)
+    def has_applied(self, record: Table) -> bool:
+        """Return whether it holds this revision of its table's description, or a later one."""
+        return self.table.revision >= record.revision and not self.is_unconfirmed
 
 
 def _hash_of(text: str) -> int:

@@ -134,7 +134,7 @@ async def _description(host: ReplicaHost, identifier: int) -> Table:
     if (recorded := (await surveying.recorded_tables(host)).get(identifier)) is not None:
         return recorded
     held = (each.state for each in host.partitions.values() if each.state is not None)
-    for state in sorted(held, key=lambda each: (each.is_of_index, -each.description_epoch)):
+    for state in sorted(held, key=lambda each: (each.is_of_index, -each.table.revision)):
         if identifier in (state.descriptor.table_identifier, state.table.identifier):
             return state.table
     raise ValueError(f"this node no longer knows the table with identifier {identifier}")

@@ -21,7 +21,6 @@ import orjson
 from stator_core.engine.system_partition.records import Section
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.item_format import Damaged
-from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
@@ -38,13 +37,13 @@ _GATEWAY: Final = Caller("", "", "")
 
 
 def newer_access(catalog: Catalog, body: dict[str, Any], _caller: Caller) -> bytes:
-    """Answer `NEWER_ACCESS` with the tables that are deleted, or have a later access revision."""
+    """Answer `NEWER_ACCESS` with the tables that have a later revision."""
     tables = catalog.deleted | {each.identifier: each for each in catalog.tables.values()}
     newer = [
         table
         for _name, identifier, revision in body["Tables"]
         if (table := tables.get(identifier)) is not None
-        if table.access_revision > revision or table.status == DELETED
+        if table.revision > revision
     ]
     return orjson.dumps([to_json(each) for each in newer[:TABLES_MAX]])
 
@@ -53,7 +52,7 @@ async def refresh_access(
     view: ClusterView, ask: ApiOperation, may_ask: Callable[[], bool], tables: Iterable[Table]
 ) -> None:
     """Give the view the supervisor's policies and tags of these tables. Raises DynamoDBError."""
-    known = [(it.name, it.identifier, it.access_revision) for it in tables]
+    known = [(it.name, it.identifier, it.revision) for it in tables]
     if known and may_ask():
         answer = await answer_to(ask({"Tables": known}, _GATEWAY))
         view.learn_access(map(from_json, orjson.loads(answer)))
@@ -83,7 +82,7 @@ async def learn_stored_access(client: SystemClient) -> None:
                 for name, record in page.records.items()
                 if name.startswith(TABLE_PREFIX)
             )
-            view.learn_access(each for each in stored if each.access_revision)
+            view.learn_access(stored)
             start = page.next
     except (StoreAway, Damaged, ValueError) as error:
         logger.warning("this gateway knows tables' policies only from their partitions: %s", error)

@@ -16,10 +16,11 @@ from typing import Any
 import orjson
 
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
+from stator_core.model.tables.revisions import may_be_shown
+from stator_core.requests.tables import describe_table
 from stator_core.services import IAM
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refused_error
-from stator_node.engine.cluster_client.view import NEWS_SECONDS, POLL_SECONDS
 from stator_node.engine.routing.change_queue import ChangeQueue
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
@@ -33,7 +34,6 @@ READ_SECONDS_MAX = 2.0  # after that, a read is answered from the pods' reports
 # Enough to find a listening supervisor: one round of `seeds.py` and a link's longest pause.
 COMING_SECONDS_MAX = 4.0
 AGAIN_SECONDS = 0.1
-NEW_TABLE_SECONDS = 60.0
 AWAY_STATUSES = (Status.UNAVAILABLE, Status.UNKNOWN)
 AWAY = "Tables cannot be changed or described at this moment: their supervisor is unavailable."
 IAM_AWAY = "IAM cannot be answered at this moment: the supervisor is unavailable."
@@ -101,9 +101,7 @@ class RemoteTables:
             is_late = loop.time() >= deadline + 2 * self._links.grace_seconds
             if answer.status in AWAY_STATUSES and name in READS:
                 with suppress(ResourceNotFoundException):  # Maybe no pod has reported it yet.
-                    reported = await self._read_from_reports(name, body, caller)
-                    # The pods say ACTIVE first, so the supervisor might contradict them.
-                    if is_late or not self._describes_new_table(name, body):
+                    if reported := await self._read_from_reports(name, body, caller):
                         return reported
             elif answer.status is not Status.UNAVAILABLE:
                 break
@@ -120,18 +118,15 @@ class RemoteTables:
             await self._look()
         return answer.body
 
-    async def _read_from_reports(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
-        answer = self._reads[name](body, caller)
-        if name != "DescribeTable":
-            return answer
-        await self._look()  # A gateway gets the counts of items only when it asks for them.
-        answer = self._reads[name](body, caller)
-        if self._describes_new_table(name, body):
-            await asyncio.sleep(NEWS_SECONDS + POLL_SECONDS)  # until the other gateways know it
-        return answer
-
-    def _describes_new_table(self, name: str, body: dict[str, Any]) -> bool:
-        return name == "DescribeTable" and self._reading.age_seconds(body) < NEW_TABLE_SECONDS
+    async def _read_from_reports(
+        self, name: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | None:
+        """Return None if only the table's record can tell its status."""
+        if name == "DescribeTable":
+            await self._look()  # A gateway gets the counts of items only when it asks for them.
+            if not may_be_shown(self._reading.table(describe_table.parse(body).table_name)):
+                return None
+        return self._reads[name](body, caller)
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """Send one request to the current supervisor. The answer is UNAVAILABLE without one."""

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Protocol
 
+from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.model.feeds import stream, stream_shards
 from stator_core.model.feeds.stream import Stream
@@ -22,11 +23,11 @@ from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.former import has_had_arn
+from stator_core.model.tables.revisions import newest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partial_changes import shown
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import FeedView, cover_all_hashes
 from stator_node.engine.cluster_client.view import NOT_INFORMED, ClusterView
@@ -72,13 +73,13 @@ class ClusterStreams:
             if table.identifier not in feeds and table.stream_view is not None:
                 yield from stream.streams_of(table, (), horizon, deleted=table.status == "DELETING")
         for identifier, of_table in feeds.items():
-            last = max((feed.table for feed in of_table), key=lambda table: table.undeletions)
+            last = newest(feed.table for feed in of_table)
             present = self._present(last)
             shards = [shard for feed in of_table for shard in feed.shards]
             all_feeds = self._view.feeds_of(identifier)  # also those without shards
             # Partitions end their shards before the catalog drops the table.
             deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
-            described = shown(present, all_feeds) if present and not deleted else present or last
+            described = _as_fed(present, all_feeds) if present and not deleted else present or last
             yield from stream.streams_of(described, shards, horizon, deleted=deleted)
 
     def _present(self, table: Table) -> Table | None:
@@ -174,3 +175,19 @@ class ClusterStreams:
         partitions = self._view.partitions_of(feed.descriptor.table_identifier, 0, HASH_SPACE)
         heard = all(each.partition_id in self._view.feeds for each in partitions)
         return heard and cover_all_hashes(each.range for each in partitions)
+
+
+def _as_fed(table: Table, feeds: list[FeedView]) -> Table:
+    """Show a change of the stream as under way exactly while some hashes have another stream.
+
+    An outdated replica of a merged partition does not count, since others hold its hashes.
+    """
+    wanted = table.stream_view, table.latest_stream_label
+    agreeing = [
+        feed.descriptor.range
+        for feed in feeds
+        if (feed.table.stream_view, feed.table.latest_stream_label) == wanted
+    ]
+    is_partial = len(agreeing) < len(feeds) and any(gaps_between(sorted(agreeing)))
+    change = "STREAM" if is_partial else None
+    return table if table.change_under_way == change else table.changed(change_under_way=change)

@@ -15,8 +15,8 @@ from typing import Any
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
 from stator_core.engine.partitions.state import table_of
-from stator_core.model.tables.deletion_order import furthest
 from stator_core.model.tables.deletion_stage import Stage, stage_of
+from stator_core.model.tables.revisions import newest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -45,7 +45,7 @@ async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
         )
         said = tuple(each for report in reports for each in leaders_of(report or {}))
         for partition_id, table in (it for report in reports for it in _deletions_in(report or {})):
-            described[partition_id] = furthest([table, described.get(partition_id, table)])
+            described[partition_id] = newest([table, described.get(partition_id, table)])
         for hosted in host.partitions.values():
             if host.keys is not None and hosted.state and _stage(hosted, described) >= Stage.KEPT:
                 host.keys.note_deleted(hosted.state.descriptor.table_identifier)
@@ -108,7 +108,7 @@ def _stage(hosted: HostedReplica, described: dict[int, Table]) -> Stage:
     """`described` is what peers have said: this node may have missed a deletion or undeletion."""
     own = None if hosted.state is None else hosted.state.table
     known = [each for each in (own, described.get(hosted.partition_id)) if each is not None]
-    return stage_of(furthest(known)) if known else Stage.LIVING
+    return stage_of(newest(known)) if known else Stage.LIVING
 
 
 def _held(

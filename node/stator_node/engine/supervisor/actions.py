@@ -31,7 +31,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.model.evidence.replicas import DeletionRecorded, ReplicaEmpty
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
@@ -161,9 +161,9 @@ class ClusterActions:
                 members = {"left": astuple(left)}
                 return await self._ask_leader(right_id, OperationCode.THAW, members)
 
-    async def describe(self, partition: PartitionDescriptor, table: Table, epoch: int) -> bool:
-        """Replace a partition's table description, if its description epoch is still `epoch`."""
-        body = partition_changes.describe_body(table, epoch)
+    async def describe(self, partition: PartitionDescriptor, table: Table) -> bool:
+        """Give a partition a description of its table, unless it has that revision or a later."""
+        body = orjson.dumps({"table": to_json(table)})
         leader = self._view.leader(partition)
         return leader is not None and await self.ask(
             leader, partition.partition_id, OperationCode.DESCRIBE, body

@@ -25,7 +25,6 @@ from stator_core.engine.quorum_recovery.catalog import (
     Corrections,
     Description,
     corrections,
-    with_later_revision,
 )
 from stator_core.engine.quorum_recovery.evidence import (
     DeletionEvent,
@@ -50,7 +49,6 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTE
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.tables.deleted import table_purged
-from stator_core.model.tables.deletion_order import name_order
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
@@ -60,7 +58,7 @@ from stator_node.engine.quorum_recovery.coordinator import stored_recoveries
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.system_partition.leadership import NotYet
-from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.catalog import Catalog, revisions_operation
 from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.interfaces import ItemStore, Operation
 
@@ -192,12 +190,9 @@ def take_over(
         copied = copy.tables if copy.epoch >= _last_epoch(entries) else ()
         found = _corrected(catalog, view, copied, new[-1].confirmed_at)
         known |= _table_ids(each.table for each in _replicas(view))
-        first_free = (
-            max([first_free, *known, *(name_order(it.table) for it in _replicas(view))]) + MARGIN
-        )
+        first_free = max([first_free, *known]) + MARGIN
         _correct_record(record, view, found.notes)
-    else:
-        found.tables |= _activated(catalog, view)
+    found.tables |= _activated(found.tables, view)
     heard = {each.node_id for each in view.fresh()}
     silent = (view.nodes.keys() | record.members.keys()) - set(view.links.hello.excluded) - heard
     for key in catalog.deleted.keys() & found.deleted.keys():
@@ -224,9 +219,8 @@ def take_over(
         [fills.restarted_kept(it, rewind.notes, lost, covered, identifiers) for it in some]
         for some in (tables, [*found.deleted.values()])
     )
-    if rewind.includes_records:
-        tables = [with_later_revision(it, rewind.epoch) for it in tables]
-        deleted = [with_later_revision(it, rewind.epoch) if it.is_kept else it for it in deleted]
+    revisions = count(_first_revision(catalog, view, rewind))
+    tables, deleted = (_revised(it, catalog, rewind, revisions) for it in (tables, deleted))
     kept = _table_ids((*tables, *deleted))
     record.deleted |= {
         identifier: table_id
@@ -240,8 +234,33 @@ def take_over(
         store, catalog, tables, deleted, notes=rewind.notes, events=events
     )
     operations = Catalog.begun(*unwritten, next(identifiers))
+    operations.append(revisions_operation(next(revisions)))
     operations += catalog.removals(found.tables.keys(), found.deleted.keys())
     store.write([*operations, record.operation(), _stored(entries, events)], sync=True)
+
+
+def _first_revision(catalog: Catalog, view: ClusterView, rewind: Rewind) -> int:
+    """Return one above all that were given. A silent node or a gateway may hold a lost one.
+
+    The step grows with the epoch, so it also passes the step of an earlier recovery that was lost.
+    """
+    if not rewind.includes_records:
+        return catalog.revision + 1
+    known = max([catalog.revision, *(each.table.revision for each in _replicas(view))])
+    return known + rewind.epoch * MARGIN
+
+
+def _revised(
+    tables: list[Table], catalog: Catalog, rewind: Rewind, revisions: Iterator[int]
+) -> list[Table]:
+    """Give new revisions to the corrected tables, and to all if the records have gone back."""
+    recorded = catalog.deleted | {each.identifier: each for each in catalog.tables.values()}
+    return [
+        table.changed(revision=next(revisions))
+        if rewind.includes_records or table != recorded[table.identifier]
+        else table
+        for table in tables
+    ]
 
 
 def _under_present_names(tables: Iterable[Table], lost: dict[int, float]) -> Iterator[TableLoss]:
@@ -296,9 +315,8 @@ def _corrected(
         is_of_table = partition.table_identifier == replica.table.identifier
         return is_of_table and view.leads(replica) and not is_recovered
 
-    replicas = sorted(_replicas(view), key=lambda each: -each.description_epoch)
     described = {
-        (id(it.table), confirms(it)): Description(it.table, confirms(it)) for it in replicas
+        (id(it.table), confirms(it)): Description(it.table, confirms(it)) for it in _replicas(view)
     }
     tables = catalog.tables.values()
     deleted = catalog.deleted.values()
@@ -320,11 +338,11 @@ def _end_vanished(found: Corrections, evidence: NoReplicaLeft) -> None:
     found.events += events_of(evidence, table, is_kept=False)
 
 
-def _activated(catalog: Catalog, view: ClusterView) -> dict[str, Table]:
-    """Partitions hear of a fill's end before the catalog does, and then take no more of a job."""
+def _activated(tables: dict[str, Table], view: ClusterView) -> dict[str, Table]:
+    """Partitions serve a filled table before it is ACTIVE, and then take no more of a job."""
     return {
         name: table_active(table)
-        for name, table in catalog.tables.items()
+        for name, table in tables.items()
         if table.status == "CREATING" and table.fill and table.replication is None
         # A replica that has missed an undeletion has no fill either.
         if any(
@@ -373,7 +391,7 @@ def _store_beforehand(
     alike: list[Table] = []
     changed: tuple[list[Table], list[Table]] = [], []
     for before, corrected, into in zip(befores, (tables, deleted), changed, strict=True):
-        into += [each for each in corrected if each != before.get(each.identifier)]
+        into += [each for each in corrected if each.revision > catalog.revision]
         alike += [each for each in into if _is_alike(each, before.get(each.identifier))]
     # A fill's table goes last, or the protection that its job gives it would pass for its own.
     if early := sorted(alike, key=lambda each: each.fill is None)[TABLES_IN_A_WRITE:]:

@@ -31,7 +31,6 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_core.format_level import NEWEST
 from stator_core.json_types import Members
 from stator_core.model.keys.bounds import Bound
-from stator_core.requests.members.constraints import table_name_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
@@ -54,8 +53,6 @@ LEADER_SECONDS_MAX = 4.0  # to wait for a partition whose leader ends or hands o
 MERGE_SECONDS_MAX = 5.0  # the command waits for ten seconds in all
 LOOK_SECONDS = 0.05
 FREEZE_SECONDS_MAX = 1.0  # until a round has seen that it is frozen
-ACTIVATION_SECONDS_MAX = 3.0
-TABLE_MEMBERS = ("TableName", "TableArn", "ResourceArn")
 WITH_AUDIT = "RunWithAudit"  # an internal operation: {"operation", "body", "audit", "user"}
 AWAIT_QUESTION = "AwaitQuestion"  # an internal operation, whose caller is a gateway's name
 
@@ -120,7 +117,6 @@ class SupervisorRequests:
             logger.error("a table operation that cannot be read: %r", error)
             request.answer(Status.UNAVAILABLE, b"")
             return
-        await self._wait_for_activation(body)
         try:
             if any(self._supervisor.has_table(it) for it in members.get("absent_tables", ())):
                 raise ServiceUnavailable(TABLE_APPEARED)
@@ -134,20 +130,6 @@ class SupervisorRequests:
         except StorageFailed as error:
             logger.error("the control store refuses: %s", error)
             request.answer(Status.REFUSED, refusal(InternalServerError("Internal server error")))
-
-    async def _wait_for_activation(self, body: Members) -> None:
-        """Wait until the request's table is recorded as ACTIVE, if the pods already say so.
-
-        Without a supervisor, gateways describe tables as the pods do. A client that has seen
-        ACTIVE there must not be told by a supervisor that the table is being created.
-        """
-        for text in map(body.get, TABLE_MEMBERS):
-            if isinstance(text, str):
-                until = self._clock.monotonic() + ACTIVATION_SECONDS_MAX
-                while self._supervisor.descriptions.is_active_only_at_pods(table_name_of(text)):
-                    if self._clock.monotonic() > until:
-                        return
-                    await asyncio.sleep(LOOK_SECONDS)
 
     async def _answer(self, sender: Hello, request: Request) -> None:
         if request.operation == OperationCode.TABLE_OPERATION:

@@ -17,7 +17,6 @@ from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.keys.bounds import Bound
-from stator_core.model.tables.deletion_order import deletion_order
 from stator_core.model.tables.status import DELETED, DELETED_MARK, table_in
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.view import ClusterView
@@ -96,7 +95,7 @@ def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -
     for each in replicas:
         reports.setdefault(each.descriptor.partition_id, []).append(each)
         known = named_by.setdefault(each.descriptor.table_identifier, each).table
-        if each.table is not known and deletion_order(each.table) > deletion_order(known):
+        if each.table.revision > known.revision:
             named_by[each.descriptor.table_identifier] = each
     cuts = _numbered_cuts(it.descriptor for each in reports.values() for it in each)
     return [

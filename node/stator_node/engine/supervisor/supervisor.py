@@ -44,8 +44,8 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.format_level import OLDEST
 from stator_core.model.evidence.replicas import deletion_recorded
-from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deletion_stage import Stage, stage_of
+from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action
@@ -150,7 +150,7 @@ class Supervisor:
         self.membership = Membership(self._record, store, view, self.actions, clock)
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
-        self.descriptions = Descriptions(catalog, view, self.actions, self.ready)
+        self.descriptions = Descriptions(catalog, view, self.actions)
         self.deleted_tables = DeletedTables(catalog, view)
         self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
@@ -221,7 +221,6 @@ class Supervisor:
         await self.membership.introduce(self.leadership.epoch)
         if (why := self.leadership.why_away()) is not None:
             self.reasons = (Reason("nothing is changed", why),)
-            self.descriptions.note_outage()
             self.lacking_copies.note(is_lacking=True)  # At least the system partition lacks some.
             return
         if behind := self.level.due():
@@ -277,7 +276,7 @@ class Supervisor:
         copied = [each.rebuilding for each in reports]
         causes = [[it.cause for it in each.problems] for each in reports]
         nodes = self.membership.states(), self.membership.peers_with_store
-        return self._view.changes, nodes, tables, wishes, copied, causes
+        return self._view.changes, catalog.revision, nodes, tables, wishes, copied, causes
 
     def _plan(self) -> None:
         """Run the planner and begin its actions. With thousands of partitions this is slow."""
@@ -353,20 +352,23 @@ class Supervisor:
         (`old_record.py`).
         """
         record = self._record
+
+        async def describe() -> bool:
+            return self.descriptions.is_acknowledged(table)
+
         if table.identifier not in record.leaving:
             partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
             await unless_locked(
                 deleted_tables.until_settled(
                     partition_calls,
                     lambda: Copies(self._view, self._catalog, table, record.replaced),
-                    partial(self.descriptions.describe, table),
+                    describe,
                     partial(coordinator.is_under_way, self._view),
                     must_close_stream,
                 ),
                 partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
                 f"the partitions of table {table.name} are not told of its deletion",
             )
-        self.descriptions.saved(table)
         if table.is_kept:
             return
         living = {each.identifier for each in self._catalog.tables.values()}
@@ -470,11 +472,7 @@ class Supervisor:
         if isinstance(action, CreatePartition):
             table = self._table(action.table_identifier)
             if table is not None and stage_of(table) in (Stage.LIVING, Stage.KEPT):
-                # Gateways serve whatever partitions describe as ACTIVE.
-                described = (
-                    table if table.fill or table.is_kept else table_status.table_active(table)
-                )
-                taken = await self.actions.create(action, described)
+                taken = await self.actions.create(action, in_force(table))
         elif isinstance(action, DeletePartition):
             number, deleted = action.table_identifier, self._record.deleted
             evidence = deletion_recorded(number, self._table(number), deleted.get(number))

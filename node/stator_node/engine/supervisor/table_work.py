@@ -1,8 +1,8 @@
 """Activates and deletes tables, and fills and removes indexes, in a cluster.
 
 `tables/lifecycle.py` asks for each step. The pods do the work, directed by `supervisor.py`, and
-this waits until they report what the next status promises. Invariant: a table is ACTIVE only when
-each of its partitions has a leader that knows its description.
+this waits until they report what the next status promises. Invariant: a status is recorded only
+when each partition has acknowledged the revision before it, so it is the record of that.
 """
 
 from __future__ import annotations
@@ -30,7 +30,6 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 LOOKS_PER_SECOND_MAX = 400
 FOLLOWERS_SECONDS_MAX = 2.0
-LEADERS_SECONDS_MAX = 10.0
 
 
 class ClusterTableWork:
@@ -68,12 +67,10 @@ class ClusterTableWork:
         """Have an undeleted table that a job left unfinished fill its indexes."""
         descriptions = self._supervisor.descriptions
         while (table := self._catalog.tables[name]).fill is not None:
-            reported = (each.table for each in self._view.replicas_of(table.identifier))
-            if any(each.is_served and each.table_id == table.table_id for each in reported):
-                return  # An earlier supervisor has seen the end.
-            if await descriptions.describe(table) and descriptions.has_indexed(table):
-                return
-            await self._pause()
+            if descriptions.is_acknowledged(table) and descriptions.has_indexed(table):
+                self._catalog.save(table.changed(fill=None))
+            else:
+                await self._pause()
 
     async def delete(self, table: Table) -> None:
         """Destroy the partitions that do not outlast the table, then free its name.
@@ -91,17 +88,7 @@ class ClusterTableWork:
         if not lasting:
             self._catalog.remove(table.name)
             return
-        await self._tell_of_deletion(deleted := table_deleted(table))
-        self._catalog.save_deleted(deleted)
-        self._supervisor.descriptions.saved(deleted)
-
-    async def _tell_of_deletion(self, deleted: Table) -> None:
-        """Wait for the leaders, but for long only if they can close a stream. Rounds go on then."""
-        now = asyncio.get_running_loop().time
-        deadline = now() + LEADERS_SECONDS_MAX
-        await self._tell_leaders(
-            deleted, lambda: now() > deadline and not self._must_close_stream(deleted)
-        )
+        self._supervisor.descriptions.send(self._catalog.save_deleted(table_deleted(table)))
 
     def _must_close_stream(self, table: Table) -> bool:
         """Return whether it has had a stream, and the key and the partitions to close that."""
@@ -120,7 +107,7 @@ class ClusterTableWork:
         return ()
 
     async def remove_index(self, table: Table, index: Index) -> None:
-        """Wait until no pod holds anything of the index, then describe the table without it."""
+        """Wait until no pod holds anything of the index, then record the table without it."""
         await self._until_gone(table, {index.identifier})
         await self._change(
             table.name, lambda present: table_status.index_removed(present, index.name)
@@ -155,52 +142,48 @@ class ClusterTableWork:
         await self._until(lambda: descriptions.has_filled(table, index) or not is_wanted())
         while is_wanted() and await coordinator.is_under_way(self._view):
             await self._pause()
+        if is_wanted():
+            self._catalog.save(table_status.index_filled(tables[table.name], index.name))
         await change(table_status.index_active)
 
     async def _change(self, name: str, change: Callable[[Table], Table | None]) -> None:
-        """Send the changed description to all partitions, then record it.
+        """Wait until all partitions have acknowledged the record, then record its next status.
 
-        As soon as the record changes, this starts over from the new one. So it overwrites no
-        client's update, and a partition without a leader keeps no new policy from the others.
-        It does nothing more once `change` returns None.
+        If the record changes meanwhile, this waits for the new one, because the next status would
+        also promise that change. It does nothing more once `change` returns None.
         """
-        while (after := change(before := self._catalog.tables[name])) is not None:
-            is_outdated = partial(self._is_outdated, before)
-            try:
-                await self._described(after, is_outdated)
-                if not is_outdated():
-                    self._catalog.save(after)
-                    return
-            finally:
-                self._supervisor.descriptions.saved(after)  # Let the recorded one be sent again.
+        while (after := change(record := self._catalog.tables[name])) is not None:
+            await self._until_acknowledged(record)
+            if not self._is_outdated(record):
+                self._supervisor.descriptions.send(self._catalog.save(after))
+                return
 
-    def _is_outdated(self, table: Table) -> bool:
-        return self._catalog.tables[table.name] is not table
+    def _is_outdated(self, record: Table) -> bool:
+        return self._catalog.tables[record.name].revision > record.revision
 
-    async def _described(self, table: Table, is_outdated: Callable[[], bool]) -> None:
-        """Wait until every partition's leader has this description, and this process sees that.
+    async def _until_acknowledged(self, record: Table) -> None:
+        """Wait until every partition's leader has this revision, or the record is outdated.
 
         Followers answer eventual reads, so they are awaited too, but briefly: one may be
         unavailable.
         """
-        await self._tell_leaders(table, is_outdated)
-        await self._until(lambda: is_outdated() or self._view.tables.get(table.name) == table)
+        descriptions = self._supervisor.descriptions
+        is_outdated = partial(self._is_outdated, record)
+
+        def is_in_view() -> bool:
+            seen = self._view.tables.get(record.name)
+            return seen is not None and seen.revision >= record.revision
+
+        await self._until(lambda: is_outdated() or descriptions.is_acknowledged(record))
+        await self._until(lambda: is_outdated() or is_in_view())
         if self._other_gateways and not is_outdated():
             # A client that sees ACTIVE may write through any gateway, so let each poll the pods.
             await asyncio.sleep(NEWS_SECONDS)
         now = asyncio.get_running_loop().time
         deadline = now() + FOLLOWERS_SECONDS_MAX
-        while now() < deadline:
-            if is_outdated() or self._supervisor.descriptions.is_described_by_all(table):
-                return
-            await self._pause()
-
-    async def _tell_leaders(
-        self, table: Table, is_outdated: Callable[[], bool] = lambda: False
-    ) -> None:
-        describe = self._supervisor.descriptions.describe
-        while not (is_outdated() or await describe(table)):  # Each try sends it.
-            await self._pause()
+        await self._until(
+            lambda: now() >= deadline or is_outdated() or descriptions.is_applied_by_all(record)
+        )
 
     def statistics(self, table: Table) -> TableStatistics:
         """Return what the table's partitions have counted."""

@@ -21,7 +21,6 @@ from stator_core.model.feeds.deleted_tables import names_with_policies
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import successor
 from stator_core.model.tables import table
-from stator_core.model.tables.deletion_order import with_name_order
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import inaccessible
@@ -95,10 +94,11 @@ class Catalog:
         self.with_policies |= names_with_policies((), self.deleted.values())
         stored_next = store.get_from("meta", IDENTIFIERS_KEY)
         self._next = FIRST_IDENTIFIER if stored_next is None else int.from_bytes(stored_next, "big")
-        self._revision = int.from_bytes(store.get_from("meta", REVISIONS_KEY) or b"", "big")
+        # The last one that was given.
+        self.revision = int.from_bytes(store.get_from("meta", REVISIONS_KEY) or b"", "big")
         for descriptor in (*self.tables.values(), *self.deleted.values()):
             self._pass_identifiers(descriptor)
-            self._revision = max(self._revision, descriptor.revision)
+            self.revision = max(self.revision, descriptor.revision)
         # Where a successor would go on. `_next` is ahead of it after a change that was refused.
         self.next_identifier = self._next
 
@@ -164,8 +164,6 @@ class Catalog:
         The sync blocks the event loop: table operations are rare, and this keeps them in order.
         """
         self._pass_identifiers(descriptor)
-        if descriptor.undeletion is not None and descriptor.identifier in self.deleted:
-            descriptor = with_name_order(descriptor, next(self.identifiers()))
         descriptor = self._revised(descriptor)
         operations: list[Operation] = [
             descriptor_operation(TABLE_PREFIX + descriptor.name.encode(), descriptor),
@@ -242,8 +240,8 @@ class Catalog:
 
     def _revised(self, descriptor: Table) -> Table:
         """A write that fails keeps its revision too, because it may have reached the disk."""
-        self._revision += 1
-        return descriptor.changed(revision=self._revision)
+        self.revision += 1
+        return descriptor.changed(revision=self.revision)
 
     def _write(self, operations: list[Operation], descriptor: Table) -> None:
         operations = [*operations, revisions_operation(descriptor.revision)]

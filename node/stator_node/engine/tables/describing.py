@@ -104,10 +104,6 @@ class TableReading:
         table = self.table(request.table_name)
         return orjson.dumps(request.answer(table, self._statistics(table), self._clock.now()))
 
-    def age_seconds(self, body: dict[str, Any]) -> float:
-        """Return the age of the table that a DescribeTable names."""
-        return self._clock.now() - self.table(describe_table.parse(body).table_name).created
-
     def _list_tables(self, body: dict[str, Any], _caller: Caller) -> bytes:
         shown = {name: each for name, each in self._tables().items() if not each.is_witness}
         return orjson.dumps(list_tables.parse(body).answer(shown))

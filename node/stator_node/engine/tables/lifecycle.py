@@ -351,8 +351,6 @@ class TableLifecycle:
         grows = change.before is None or len(change.after.indexes) > len(change.before.indexes)
         if grows and caller is not self.follower:
             self.check_growth(change.after)
-        if change.before is not None:
-            change = replace(change, after=change.after.succeeding(change.before))
         return self.amend(self._within_quotas(change, caller), caller)
 
     def _possible(self, change: Change) -> Change:

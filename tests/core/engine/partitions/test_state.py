@@ -112,7 +112,7 @@ def test_what_is_trimmed_is_forgotten_and_nothing_else() -> None:
         (table_purged(kept(MUSIC.table)), undeleted(MUSIC.table), "been purged"),
     ],
 )
-def test_no_description_undoes_a_step_of_deletion(held, sent, why):
+def test_no_revision_after_a_recovery_undoes_a_step_of_deletion(held, sent, why):
     MUSIC.check_description(sent)
     with pytest.raises(ValueError, match=why):
-        replace(MUSIC, table=held).check_description(sent)
+        replace(MUSIC, table=held).check_description(sent.changed(revision=1_000))

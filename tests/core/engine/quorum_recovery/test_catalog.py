@@ -1,13 +1,12 @@
 """What a catalog that has gone back in time adopts from the partitions."""
 
-from dataclasses import replace
-
 import pytest
 
 from stator_core.engine.quorum_recovery.catalog import Corrections, Description, corrections
 from stator_core.model.replicas.agreement import State
 from stator_core.model.tables.deleted import table_deleted, table_purged
 from stator_core.model.tables.replication import Replication
+from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Fill, ResourcePolicy, TimeToLive
 from support.deleted_tables.kept_tables import deleting, kept, undeleted
@@ -18,7 +17,11 @@ OLD = MUSIC.table.changed(status="ACTIVE")
 NAME, WITH_INDEX = OLD.name, table_active(INDEXED)
 STREAMING = streaming("2030").changed(status="ACTIVE")
 EXPIRING = OLD.changed(time_to_live=TimeToLive("t", "ENABLED", 4.0))
-DENYING = OLD.changed(policies=(ResourcePolicy("a Deny", "1"),), access_revision=1)
+DENYING = OLD.changed(policies=(ResourcePolicy("a Deny", "1"),), revision=1)
+
+
+def later(table, revision=1):
+    return table.changed(revision=revision)
 
 
 def corrected(recorded, *recovered, intact=None, next_identifier=4, copied=()):
@@ -34,6 +37,9 @@ def corrected(recorded, *recovered, intact=None, next_identifier=4, copied=()):
         (EXPIRING, OLD.changed(time_to_live=TimeToLive("t", "DISABLED", 5.0))),
         (OLD, OLD.changed(status="DELETING")),
         (OLD, OLD.changed(deletion_protection=True)),
+        (OLD.changed(deletion_protection=True), OLD),
+        (OLD, WITH_INDEX),
+        (WITH_INDEX, OLD),
         (OLD, STREAMING),
         (STREAMING, replica(agreement_at("west", STREAMING, east=State.ACTIVE), STREAMING)),
         (STREAMING, STREAMING.changed(stream=None)),
@@ -41,12 +47,14 @@ def corrected(recorded, *recovered, intact=None, next_identifier=4, copied=()):
     ],
 )
 def test_a_newer_change_is_adopted_and_never_an_older_one(older, newer):
+    newer = later(newer)
+
     assert corrected(older, older, newer, older).tables == {NAME: newer}
     assert corrected(newer, older).tables == corrected(newer, intact=older).tables == {NAME: newer}
 
 
-def test_a_partition_that_kept_its_majority_decides_all_other_settings():
-    newer = EXPIRING.changed(key_name="new", archive_timeline="t", recovery_days=7)
+def test_a_partition_that_kept_its_majority_confirms_its_table():
+    newer = EXPIRING.changed(key_name="new", archive_timeline="t", recovery_days=7, revision=1)
 
     found = corrected(OLD, OLD, intact=newer)
 
@@ -54,6 +62,13 @@ def test_a_partition_that_kept_its_majority_decides_all_other_settings():
     assert found.notes[NAME].endswith("time to live, point-in-time recovery, encryption key")
     assert corrected(newer, intact=OLD).tables[NAME].recovery_days == 7
     assert corrected(newer, OLD, intact=newer) == Corrections({NAME: newer})
+
+
+def test_only_an_intact_partition_proves_that_point_in_time_recovery_was_switched_off():
+    archived = OLD.changed(archive_timeline="t", recovery_days=7)
+
+    assert corrected(archived, later(OLD)).tables == {NAME: archived}
+    assert corrected(archived, later(OLD), intact=later(OLD)).tables == {NAME: OLD}
 
 
 def test_a_table_that_nothing_confirms_is_named_and_expires_nothing():
@@ -66,42 +81,26 @@ def test_a_table_that_nothing_confirms_is_named_and_expires_nothing():
 def test_the_supervisors_copy_gives_a_deny_back_but_not_to_a_namesake():
     assert corrected(OLD, OLD, copied=[DENYING]).tables == {NAME: DENYING}
     assert corrected(OLD, OLD, copied=[DENYING.changed(table_id="other")]).tables == {NAME: OLD}
+    assert corrected(later(OLD, 2), OLD, copied=[DENYING]).tables == {NAME: OLD}
+    assert corrected(OLD, OLD, copied=[deleting(OLD)]).tables == {NAME: OLD}
 
 
 def test_a_new_table_stays_creating_until_all_its_partitions_exist():
     creating = OLD.changed(status="CREATING")
 
-    assert corrected(creating, intact=OLD).tables == {NAME: creating}
+    assert corrected(creating, intact=in_force(creating)).tables == {NAME: creating}
 
 
-def test_a_new_index_is_adopted_but_not_a_deleted_one():
-    assert corrected(OLD, WITH_INDEX).tables[NAME].indexes == WITH_INDEX.indexes
-    assert corrected(OLD, WITH_INDEX, next_identifier=5).tables == {NAME: OLD}
+def test_a_provisional_copy_does_not_make_a_provisional_record():
+    copy = in_force(OLD.changed(status="CREATING"))
 
-
-def test_only_an_intact_partition_proves_that_an_index_was_deleted():
-    new = replace(WITH_INDEX.indexes[0], status="CREATING", backfilling=False)
-    allocating = WITH_INDEX.changed(global_indexes=(new,), status="UPDATING")
-
-    assert corrected(WITH_INDEX, WITH_INDEX, intact=OLD).tables == {NAME: OLD}
-    assert corrected(WITH_INDEX, OLD).tables == {NAME: WITH_INDEX}
-    assert corrected(allocating, intact=OLD).tables[NAME].indexes == (new,)
-
-
-@pytest.mark.parametrize("backfilling", [True, None])
-def test_an_index_that_all_partitions_knew_as_creating_stays_deleted(backfilling):
-    index = replace(WITH_INDEX.indexes[0], status="CREATING", backfilling=backfilling)
-    creating = WITH_INDEX.changed(global_indexes=(index,))
-
-    assert corrected(creating, intact=OLD).tables == {NAME: OLD}
-    assert corrected(creating, OLD).tables[NAME].indexes
-    assert corrected(OLD, creating, intact=OLD).tables[NAME].indexes  # Not all may have heard.
+    assert corrected(None, intact=copy, next_identifier=3).tables == {NAME: OLD}
 
 
 def test_a_table_that_was_made_again_replaces_its_namesake_whose_stream_stays():
-    deleted = table_deleted(STREAMING.changed(status="DELETING"))
+    deleted = later(table_deleted(STREAMING.changed(status="DELETING")))
 
-    found = corrected(STREAMING, STREAMING, deleted, table_of(9))
+    found = corrected(STREAMING, STREAMING, deleted, later(table_of(9), 2))
 
     assert (found.tables[NAME].identifier, found.deleted) == (9, {3: deleted})
     assert corrected(None, OLD) == Corrections({})
@@ -129,7 +128,7 @@ def test_a_deletion_that_the_catalog_has_missed_keeps_the_items():
 
 
 def test_a_purge_holds_whoever_has_missed_it():
-    purged = table_purged(KEPT)
+    purged = later(table_purged(KEPT), 3)
 
     assert with_kept(KEPT, purged, intact=KEPT).deleted == {3: purged}
     assert with_kept(purged, intact=KEPT).deleted == {3: purged}

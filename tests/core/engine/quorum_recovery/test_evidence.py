@@ -9,7 +9,7 @@ from support.deleted_tables.kept_tables import deleting, kept
 from support.engine.partition_states import table_of
 
 LIVING, LATER = (table_of(number).changed(status="ACTIVE") for number in (3, 9))
-KEPT = kept(LIVING)
+KEPT, LATER = kept(LIVING), LATER.changed(revision=9)
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ KEPT = kept(LIVING)
         (LIVING, [deleting(LIVING)], [("TableDropped", "DeletionReported")]),
         (LIVING, [deleting(LIVING), LATER], [("TableDropped", "DeletionReported")]),
         (LIVING, [KEPT], [("TableDropped", "DeletionReported")]),
-        (KEPT, [table_purged(KEPT)], [("TablePurged", "DeletionReported")]),
+        (KEPT, [table_purged(KEPT).changed(revision=3)], [("TablePurged", "DeletionReported")]),
         (LIVING, [LIVING, LATER], [("TableDropped", "NameTaken")]),
         (deleting(LIVING), [LATER], [("TablePurged", "NameTaken")]),
     ],

@@ -1,12 +1,10 @@
 """Of two descriptions of a table the later one gives the replicas, whatever the clocks say."""
 
-import itertools
-
 import pytest
 
 from stator_core.features.global_tables.membership import membership
 from stator_core.model.replicas.agreement import Member, State
-from stator_core.model.replicas.memberships import has_forgotten, left, with_newer_replicas
+from stator_core.model.replicas.memberships import has_forgotten, left
 from support.global_tables.agreements import MUSIC, replica
 from support.table_bodies import NOW
 
@@ -25,16 +23,6 @@ def life(*times):
 
 
 @pytest.mark.parametrize("step", [60, -60])
-def test_the_later_description_wins_in_either_order(step):
-    for earlier, later in itertools.combinations(life(NOW, NOW + step), 2):
-        taken = with_newer_replicas(earlier, later)
-
-        assert (taken.replication, taken.parted) == (later.replication, later.parted)
-        assert taken.stream_view or not taken.replication
-        assert with_newer_replicas(later, earlier) == later
-
-
-@pytest.mark.parametrize("step", [60, -60])
 def test_a_table_has_not_forgotten_an_agreement_that_it_left(step):
     first, *later = life(NOW, NOW + step)
 
@@ -44,15 +32,7 @@ def test_a_table_has_not_forgotten_an_agreement_that_it_left(step):
 
 
 def test_a_table_that_has_left_without_a_mark_stays_plain():
-    *_, member, plain = life(NOW)
+    *_, plain = life(NOW)
     plain = plain.changed(marks={})
 
     assert not has_forgotten(plain, NOW * 1000)
-    assert with_newer_replicas(plain, member) == plain
-
-
-def test_a_guard_stays_whichever_description_has_it():
-    plain, member, *_ = life(NOW)
-
-    assert with_newer_replicas(plain.changed(has_guard=True), member).is_guarded
-    assert with_newer_replicas(plain, member.changed(has_guard=True)).is_guarded

@@ -98,7 +98,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
-        access_revision=3,
+        is_provisional=True,
         key_name="",
         marks={"Incomplete": Mark("east", 1.5)},
         owner="red",

@@ -4,10 +4,9 @@ import pytest
 
 from stator_core.engine.partitions.state import RECOVERED_EPOCHS
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_core.model.tables import table
+from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import ResourcePolicy
-from stator_node.engine.cluster_client.partial_changes import ShownTables
 from stator_node.engine.cluster_client.view import FIRST_REPORTS_SECONDS, ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
@@ -16,8 +15,8 @@ from support.engine.scripted_links import NODES, ScriptedLinks, music, partition
 from support.virtual_time import run
 
 OPEN = music()
-SHUT = OPEN.changed(policies=(ResourcePolicy("a Deny", "1"),)).succeeding(OPEN)
-OPEN_AGAIN = SHUT.changed(policies=()).succeeding(SHUT)
+SHUT = OPEN.changed(policies=(ResourcePolicy("a Deny", "1"),), revision=1)
+OPEN_AGAIN = SHUT.changed(policies=(), revision=2)
 WHOLE = partition(OPEN)
 LEFT = partition(OPEN, 1, 0, HASH_SPACE // 2)
 RIGHT = partition(OPEN, 2, HASH_SPACE // 2, HASH_SPACE)
@@ -64,7 +63,9 @@ def test_nor_does_the_leader_of_a_partition_that_was_not_told():
 
 
 def test_nor_does_it_bring_a_deleted_table_back():
-    assert not Gateway().hears(n1=[held(OPEN, 1)], n2=[held(SHUT.changed(status=DELETED), 3)])
+    assert not Gateway().hears(
+        n1=[held(OPEN, 1)], n2=[held(SHUT.changed(status=DELETED, revision=2), 3)]
+    )
 
 
 def test_a_table_is_confirmed_by_a_majority_that_follows_a_leader_and_stays_so():
@@ -103,14 +104,6 @@ def test_a_leader_alone_confirms_it_once_it_would_have_stepped_down():
     assert not gateway.view.unconfirmed
 
 
-def test_only_policies_and_tags_count():
-    assert SHUT.changed(deletion_protection=True).succeeding(SHUT).access_revision == 1
-    tagged = SHUT.changed(tags=(("team", "a"),)).succeeding(SHUT)
-
-    assert tagged.access_revision == 2
-    assert table.from_json(table.to_json(tagged)) == tagged
-
-
 def test_a_recovered_replica_lifts_no_deny_before_it_is_confirmed():
     gateway = Gateway()
     gateway.hears(n1=[held(SHUT, 2, leads=True)])
@@ -127,12 +120,11 @@ def test_a_partition_that_has_missed_a_deletion_gives_no_name_back():
 
 
 @pytest.mark.parametrize("stale", [SHUT, kept(SHUT)])
-def test_an_undeleted_table_is_creating_under_its_new_name_until_all_partitions_have_heard(stale):
+def test_an_undeleted_table_has_its_new_name_though_a_leader_has_not_heard(stale):
     gateway, back = Gateway(), undeleted(SHUT)
     gateway.hears(n1=[held(stale, 3, LEFT, leads=True)], n2=[held(back, 4, RIGHT)], n3=[])
 
     assert (gateway.view.tables, gateway.view.deleted) == ({"Back": back}, {})
-    assert ShownTables(gateway.view)["Back"].status == "CREATING"
 
 
 def test_an_undeleted_table_has_its_name_though_a_later_table_had_it_meanwhile():
@@ -150,4 +142,21 @@ def test_the_supervisors_word_takes_the_name_of_a_table_without_a_leader(recorde
 
     assert [*gateway.view.tables] == names
     # A quorum recovery may lose both the deletion and its record.
-    assert gateway.hears(n1=[held(OPEN, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN
+    recovered = OPEN.changed(revision=1_000)
+    assert gateway.hears(n1=[held(recovered, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN
+
+
+def test_a_record_is_taken_whole_and_serves_as_it_does_at_the_partitions():
+    gateway, record = Gateway(), SHUT.changed(status="CREATING", deletion_protection=True)
+    gateway.hears(n1=[held(OPEN, 1)])
+
+    gateway.view.learn_access([record])
+
+    assert gateway.view.serving("Music") == in_force(record)
+
+
+def test_a_name_belongs_to_its_later_table_though_only_the_former_has_a_leader():
+    later = music(9).changed(revision=5)
+    reported = [held(OPEN, 1, leads=True), held(later, 1, partition(later, 7))]
+
+    assert Gateway().hears(n1=reported) == later

@@ -199,7 +199,7 @@ def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
     view = seen.receive(n1=[replica(table, partition(table))], n2=[], n3=[])
 
     for revision in (2, 1):
-        view.learn_access([table.changed(tags=(("at", str(revision)),), access_revision=revision)])
+        view.learn_access([table.changed(tags=(("at", str(revision)),), revision=revision)])
 
     assert view.serving("Music").tags == (("at", "2"),)
 

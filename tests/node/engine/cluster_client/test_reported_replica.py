@@ -78,8 +78,8 @@ def test_a_leader_is_ready_when_indexes_have_all_and_a_follower_when_it_is_durab
 def test_a_description_is_compared_to_the_letter() -> None:
     replica = of_node("n2", REPLICA)
 
-    assert replica.describes(MUSIC.table)
-    assert not replica.describes(replace(MUSIC.table, deletion_protection=True))
+    assert replica.has_applied(MUSIC.table)
+    assert not replica.has_applied(replace(MUSIC.table, revision=1))
 
 
 @in_virtual_time

@@ -127,6 +127,8 @@ async def streamed(zones, view="OLD_IMAGE"):
     async with contextlib.nullcontext() if zones == 1 else music.process:
         await music.start()
         await music.make_music(StreamSpecification={"StreamEnabled": True, "StreamViewType": view})
+        if zones == 3:
+            await music.process.active()
         try:
             yield music
         finally:
@@ -233,9 +235,7 @@ async def test_a_transaction_that_was_prepared_before_an_index_is_committed_into
         await music.call("UpdateTable", TableName="Other", **new_index("new", "genre"))
         hosted, changed = cluster.leader(2).partitions[2], cluster.catalog.tables["Other"]
         state = hosted.state
-        await cluster.supervisor.actions.describe(
-            state.descriptor, changed, state.description_epoch
-        )
+        await cluster.supervisor.actions.describe(state.descriptor, changed)
         await asyncio.sleep(0 if is_amid else 0.004)
         assert hosted.commit.open.locks and (hosted.state is state) == is_amid
         verdict = verdict or await run._decide([0])

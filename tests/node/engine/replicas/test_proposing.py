@@ -192,7 +192,9 @@ async def test_the_leaders_own_sync_lets_a_write_be_answered_without_a_timer(pod
 def describe(pod, **changes):
     """Propose a description that is not committed until the peer answers again."""
     pod.is_answering = False
-    body = describe_body(TABLE.changed(**changes), pod.hosted.state.description_epoch)
+    state = pod.hosted.state
+    newer = TABLE.changed(**changes, revision=state.table.revision + 1)
+    body = describe_body(newer, state.description_epoch)
     assert status(pod.ask(OperationCode.DESCRIBE, body)) is Status.RESULT
 
 

@@ -18,7 +18,6 @@ from stator_core.errors import (
 from stator_core.model.tables.description import NOTHING_COUNTED, TableStatistics
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
-from stator_node.engine.cluster_client.view import POLL_SECONDS
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS
@@ -215,23 +214,22 @@ def test_a_change_whose_outcome_nobody_knows_is_not_sent_again() -> None:
     assert len(links.asked) == 1
 
 
-@pytest.mark.parametrize("age, waits", [(0.1, True), (3_600, False)])
-def test_a_new_table_is_active_only_when_all_gateways_have_polled(age, waits):
+@pytest.mark.parametrize("changes", [{"is_provisional": True}, {"status": "CREATING"}])
+def test_a_copy_that_its_record_may_contradict_is_not_shown(changes):
     async def main():
-        table = active(create_body(TableName="Music"))
-        clock, now = ManualClock(table.created + age), asyncio.get_running_loop().time
-        reading = TableReading(lambda: {"Music": table}, lambda _: NOTHING_COUNTED, clock, "")
-        remote, began = RemoteTables(AnsweringLinks(), lambda: asyncio.sleep(0), reading), now()
-        assert b"ACTIVE" in await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
-        return now() - began
+        tables = {"Music": active(create_body(TableName="Music")).changed(**changes)}
+        reading = TableReading(lambda: tables, lambda _: NOTHING_COUNTED, ManualClock(), "")
+        remote = RemoteTables(AnsweringLinks(), lambda: asyncio.sleep(0), reading)
+        await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
 
-    assert (virtual_time.run(main()) > POLL_SECONDS) == waits
+    with pytest.raises(ServiceUnavailable):
+        virtual_time.run(main())
 
 
 def test_a_supervisor_that_is_found_in_time_describes_a_new_table():
     away = [Answer(Status.UNAVAILABLE, b"")] * 3
     links = AnsweringLinks(*away, Answer(Status.RESULT, b"CREATING"))
-    table = active(create_body(TableName="Music"))
+    table = active(create_body(TableName="Music")).changed(is_provisional=True)
 
     async def main():
         clock = ManualClock(table.created)

@@ -339,6 +339,7 @@ def test_a_deleted_tables_stream_ends_with_its_shards_while_the_catalog_lags() -
             await streaming(cluster)
             lagging = SimpleNamespace(tables=dict(cluster.catalog.tables))
             await delete(cluster)
+            await cluster.until(lambda: cluster.view.deleted)
             source = ClusterStreams(cluster.view, None, lagging)
 
             (found,) = source.streams(0)

@@ -6,8 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_core.model.tables.table import to_json
-from stator_core.requests.tables import create_table
+from stator_core.model.tables.revisions import in_force
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from support import virtual_hosts
 from support.engine.lost_leaders import deny_reads, lose_leader
@@ -40,33 +39,18 @@ def test_a_description_has_not_arrived_while_a_partition_of_an_index_has_no_lead
         async with SmallCluster() as cluster:
             await cluster.create_table(GlobalSecondaryIndexes=[index("by-pk", "pk")])
             table, descriptions = cluster.catalog.tables["Music"], cluster.supervisor.descriptions
-            assert await descriptions.describe(table)
+            assert descriptions.is_acknowledged(table)
 
             def leaders_of(identifier, known=cluster.view.leaders_of):
                 return known(identifier) if identifier == table.identifier else []
 
             monkeypatch.setattr(cluster.view, "leaders_of", leaders_of)
-            assert not await descriptions.describe(table)
+            assert not descriptions.is_acknowledged(table)
 
             cluster.catalog.save(table.changed(global_indexes=()))
-            assert await descriptions.describe(table)
+            assert descriptions.is_acknowledged(table)
 
     virtual_hosts.run(run())
-
-
-def test_a_description_compares_as_a_report_carries_it() -> None:
-    request = create_table.parse(
-        {
-            "TableName": "Music",
-            "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
-            "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
-            "BillingMode": "PAY_PER_REQUEST",
-            "Tags": [{"Key": "k", "Value": "v"}],
-        }
-    )
-    table = request.table(iter(range(1, 9)), "id", 1.5, "us-east-1", "1" * 12)
-
-    assert to_json(table)["tags"] == [["k", "v"]]
 
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}}
@@ -98,7 +82,8 @@ async def test_an_update_that_waits_for_a_leader_holds_back_no_later_change(upda
         assert cluster.catalog.tables["Music"].status == "UPDATING"
         heal()
         await cluster.active()
-        assert cluster.leader(20).partitions[20].state.table == cluster.catalog.tables["Music"]
+        hosted = cluster.leader(20).partitions[20]
+        await cluster.until(lambda: hosted.state.table == cluster.catalog.tables["Music"])
 
 
 @virtual_hosts.in_virtual_time
@@ -115,3 +100,30 @@ async def test_a_leader_that_does_not_answer_holds_back_no_other_partitions_desc
         await asyncio.sleep(1)
 
         assert cluster.view.with_policies == {"Music"}
+
+
+@virtual_hosts.in_virtual_time
+async def test_partitions_hold_only_what_the_catalog_has_recorded():
+    records, held = {}, []
+
+    async def watch():
+        while True:
+            states = (it.state for pod in cluster.pods for it in pod.partitions.values())
+            tables = (it.table for it in states if it and it.table.name == "Music")
+            held.extend((table, records.get(table.revision)) for table in tables)
+            await asyncio.sleep(0.005)
+
+    def note_records():
+        records.update({it.revision: in_force(it) for it in cluster.catalog.tables.values()})
+
+    async with QuietCluster() as cluster:
+        cluster.catalog.on_changed = note_records
+        watching = asyncio.create_task(watch())
+        await cluster.create_table()
+        for update in (STREAM, new_index("by-pk", "pk")):
+            await cluster.execute("UpdateTable", TableName="Music", **update)
+            await cluster.active()
+        watching.cancel()
+
+    assert all(table == record for table, record in held)
+    assert {table.is_provisional for table, _ in held if table.indexes} == {False, True}

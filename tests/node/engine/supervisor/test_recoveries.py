@@ -6,7 +6,7 @@ import pytest
 
 from simulation.quorum_recovery.recovery_world import pool_of
 from stator_core.engine.quorum_recovery.catalog import NO_EXPIRY
-from stator_core.engine.quorum_recovery.record import Recovery, TableLoss
+from stator_core.engine.quorum_recovery.record import MARGIN, Recovery, TableLoss
 from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.tables.deleted import table_undeleted
 from stator_core.model.tables.table import Fill, TimeToLive
@@ -47,7 +47,7 @@ class FailingStore(MemoryItemStore):
 
     def write(self, operations, *, sync):
         self.writes_left -= 1
-        if self.writes_left < 0 or len(operations) > recoveries.TABLES_IN_A_WRITE + 3:
+        if self.writes_left < 0 or len(operations) > recoveries.TABLES_IN_A_WRITE + 4:
             raise StorageFailed("the write is refused")
         super().write(operations, sync=sync)
 
@@ -157,17 +157,17 @@ def test_each_purge_is_audited_once_even_if_the_correction_was_interrupted():
     assert events == [("StatorTablePurged", "NoReplicaLeft")] * 110
 
 
-def test_access_revisions_go_on_above_those_that_were_lost_but_a_new_table_keeps_its_0():
+def test_revisions_go_on_above_those_that_were_lost():
     catalog = Catalog(store := MemoryItemStore())
-    catalog.save(table_of(3).changed(name="Old", status="ACTIVE", access_revision=2))
-    catalog.save(table_of(4).changed(name="New", status="CREATING", fill=Fill()))
+    catalog.save(table_of(3).changed(name="Old", status="ACTIVE"))
     catalog.save_deleted(kept(table_of(5)))
+    lost = catalog.revision + MARGIN
 
     recoveries.take_over(store, view_of(is_silent=True), [OF_SYSTEM], recoveries.OwnCopy())
 
     catalog = Catalog(store)
-    tables = catalog.tables["Old"], catalog.tables["New"], *catalog.kept()
-    assert [each.access_revision for each in tables] == [2 + OF_SYSTEM.epoch, 0, OF_SYSTEM.epoch]
+    old, (deleted,) = catalog.tables["Old"], catalog.kept()
+    assert lost < old.revision < deleted.revision < catalog.save(table_of(6)).revision
 
 
 def test_a_replica_that_has_missed_an_undeletion_does_not_end_the_fill_of_the_indexes():

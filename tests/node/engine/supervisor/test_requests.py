@@ -14,7 +14,6 @@ from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.interfaces import StorageFailed
-from support.one_node import table_body
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 
@@ -82,43 +81,3 @@ def test_a_gateway_may_repeat_an_operation_only_if_nothing_was_done(error, statu
     told = run(ask(requests, "TABLE_OPERATION", operation="CreateTable", body={}, caller=[""] * 3))
 
     assert told[0] is status and said in told[1] and "private" not in told[1]
-
-
-def refuse_once(catalog):
-    """Return an event that is set when the control store has refused the next record."""
-    refused = asyncio.Event()
-
-    def save(_table):
-        del catalog.save
-        refused.set()
-        raise StorageFailed("the control store cannot be reached")
-
-    catalog.save = save
-    return refused
-
-
-@pytest.mark.parametrize("operation", ["DeleteTable", "DescribeTimeToLive"])
-@pytest.mark.parametrize("outage", ["", "supervisor", "control store", "refused record"])
-def test_only_after_an_outage_a_request_waits_for_a_table_that_pods_show_as_active(
-    outage, operation
-):
-    async def main():
-        async with SmallCluster(other_gateways=True) as cluster:
-            await cluster.execute("CreateTable", **table_body("Music"))
-            await cluster.until(lambda: any(it.is_served for it in cluster.view.tables.values()))
-            if outage == "supervisor":
-                await cluster.begin_supervisor_anew()
-            elif outage == "control store":
-                cluster.supervisor.leadership.why_away = lambda: "it cannot be reached"
-                await cluster.supervisor.round()
-                del cluster.supervisor.leadership.why_away
-            elif outage:
-                await refuse_once(cluster.catalog).wait()
-            assert cluster.catalog.tables["Music"].status == "CREATING"
-            parts = cluster.view, cluster.supervisor, cluster.clock, cluster.tables.operations()
-            asked = {"operation": operation, "body": {"TableName": "Music"}, "caller": [""] * 3}
-            return await ask(SupervisorRequests("c", *parts), "TABLE_OPERATION", **asked)
-
-    status, answer = run(main())
-
-    assert status is (Status.RESULT if outage else Status.REFUSED), answer

@@ -168,7 +168,7 @@ def test_a_change_is_carried_out_though_the_leader_has_just_died(is_remembered: 
             stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
             await cluster.execute("UpdateTable", TableName="Music", StreamSpecification=stream)
             await cluster.active()
-            assert cluster.leader().partitions[1].state.table == cluster.catalog.tables["Music"]
+            assert cluster.leader().partitions[1].state.table.stream_view == "NEW_IMAGE"
 
     virtual_hosts.run(run())
 

@@ -20,7 +20,7 @@ DISABLED = STREAMING.changed(stream=None)
 
 
 async def is_described(pod, description):
-    body = {"table": table.to_json(description), "epoch": pod.hosted.state.description_epoch}
+    body = {"table": table.to_json(description) | {"revision": pod.hosted.state.table.revision + 1}}
     pod.ask(OperationCode.DESCRIBE, body)
     await settled()
     return pod.hosted.state.table == description

@@ -32,10 +32,10 @@ class Descriptions(NamedTuple):
 def last_of(table: Table, newest: Iterable[Table], others: Iterable[Table]) -> list[Table]:
     """Return the table in the newest record, and in timelines or backups if it is later there."""
     own = [each for each in newest if each.first_table_id == table.first_table_id]
-    known = max(each.access_revision for each in (table, *own))
+    known = max(each.revision for each in (table, *own))
     its = (each for each in others if each.first_table_id == table.first_table_id)
-    later = [each for each in its if each.access_revision > known]
-    return own + sorted(later, key=lambda each: each.access_revision)[-1:]
+    later = [each for each in its if each.revision > known]
+    return own + sorted(later, key=lambda each: each.revision)[-1:]
 
 
 def with_revocations(table: Table, known: Descriptions, texts: Sequence[str]) -> Table:

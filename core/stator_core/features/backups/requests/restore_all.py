@@ -113,7 +113,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
             for each in source.insights
             if each.identifier in identifiers
         ),
-    ).succeeding(filled)
+    )
 
 
 def with_access_of(source: Table, served: Table) -> Table:

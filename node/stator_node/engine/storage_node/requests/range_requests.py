@@ -71,22 +71,17 @@ def _split(host: ReplicaHost, request: Request) -> None:
 
 
 def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> None:
-    members = orjson.loads(request.body)
-    description, epoch = table.from_json(members["table"]), int(members["epoch"])
+    description = table.from_json(orjson.loads(request.body)["table"])
     hosted = open_to_change(host, request)
-    assert hosted.state is not None
-    hosted.state.check_description(description)
-    present = hosted.state.description_epoch
-    # As JSON, because they may differ only in a member that this process does not know.
-    is_other = table.to_json(hosted.state.table) != table.to_json(description)
-    if is_other or hosted.state.is_unconfirmed:
-        if epoch != present:
-            raise ValueError(f"meant for description {epoch}, this is {present}")
+    state = hosted.state
+    assert state is not None
+    state.check_description(description)
+    if description.revision > state.table.revision or state.is_unconfirmed:
         # A second entry for this epoch would be ignored, and writes would wait for it in vain.
         if not hosted.awaits_description:
             if stream_ends.must_wait(hosted, description):
                 raise ValueError("its stream ends after the locks of earlier transactions")
-            body = partition_changes.describe_body(description, epoch)
+            body = partition_changes.describe_body(description, state.description_epoch)
             hosted.propose_change(EntryKind.DESCRIBE, body)
     request.answer(Status.RESULT, OK)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 import orjson
@@ -39,15 +39,15 @@ NOT_ALL_ABLE = "Some storage nodes have no archive yet: try again once all have 
 class ClusterPartitions:
     """The partitions of a cluster, as the archive manager reaches them.
 
-    `describe` sends a table's descriptor to its partitions, and says whether all have it.
+    `is_acknowledged` sends a table's record to its partitions, and says whether all have it.
     """
 
     def __init__(
-        self, view: ClusterView, describe: Callable[[Table], Awaitable[bool]], clock: Clock
+        self, view: ClusterView, is_acknowledged: Callable[[Table], bool], clock: Clock
     ) -> None:
         self._partition_calls = PartitionCalls(view, clock, lambda: 0.5)
         self._view = view
-        self._describe = describe
+        self._is_acknowledged = is_acknowledged
         self._may_begin = False  # whether all nodes have reported that they are no copy
         self.records_until: Callable[[], int] = int
 
@@ -60,7 +60,7 @@ class ClusterPartitions:
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     async def close(self, table: Table) -> None:
-        while not await self._describe(table):  # noqa: ASYNC110  # Other processes do it.
+        while not self._is_acknowledged(table):  # noqa: ASYNC110  # Other processes do it.
             await asyncio.sleep(LOOK_SECONDS)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:

@@ -148,7 +148,9 @@ class NodeWorkers(Workers):
 
     def is_described(self, table: Table) -> bool:
         leaders = self.view.leaders_of(table.identifier)
-        return cover_all_hashes(each.descriptor.range for each in leaders if each.describes(table))
+        return cover_all_hashes(
+            each.descriptor.range for each in leaders if each.has_applied(table)
+        )
 
     def reported(self, table: Table) -> list[Table]:
         return [each.table for each in self.view.replicas_of(table.identifier)]

@@ -21,7 +21,7 @@ OPEN = document(allow(Principal="*"))
 
 
 def test_a_table_is_last_as_the_newest_record_or_a_later_revision_has_it():
-    second, third, other = (PLAIN.changed(access_revision=each) for each in (2, 3, 4))
+    second, third, other = (PLAIN.changed(revision=each, created=each) for each in (2, 3, 4))
     others = [third, second, other.changed(table_id="namesake")]
 
     assert restored_settings.last_of(PLAIN, [second], others) == [second, third]

@@ -62,7 +62,7 @@ def test_a_replica_stays_incomplete_and_gets_no_time_to_live_that_had_ended():
     assert (table.replication, table.expires_by, table.marks.get(INCOMPLETE)) == (None, None, mark)
 
 
-def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_with_a_new_revision():
+def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_at_the_end():
     stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     source = made(table_body() | {"StreamSpecification": stream}, 1, 1000.0)
     own = ResourcePolicy("own", "1")
@@ -71,5 +71,5 @@ def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_with_a_new_r
 
     new = restore_all.guarded_as(MUSIC, source)
 
-    assert (new.policies, new.tags, new.access_revision) == ((own,), source.tags, 0)
-    assert restore_all.with_settings(new, source, 3000.0).access_revision == 1
+    assert (new.policies, new.tags) == ((own,), source.tags)
+    assert len(restore_all.with_settings(new, source, 3000.0).policies) == 2

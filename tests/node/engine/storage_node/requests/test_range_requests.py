@@ -100,23 +100,24 @@ async def test_a_partition_whose_consumer_is_behind_is_not_frozen(pod, monkeypat
 
 
 @on_lone_pod
-async def test_a_description_of_another_table_or_for_another_epoch_is_refused(pod):
-    changed, epoch = TABLE.changed(status="DELETING"), pod.hosted.state.description_epoch
+async def test_only_a_greater_revision_of_its_own_table_replaces_a_description(pod):
+    async def send(revision, **changes):
+        body = {"table": table.to_json(TABLE.changed(revision=revision, **changes))}
+        is_taken = status(pod.ask(OperationCode.DESCRIBE, body)) is Status.RESULT
+        await settled()
+        return is_taken, pod.hosted.state.table.deletion_protection
 
-    def is_described(description, epoch):
-        body = {"table": table.to_json(description), "epoch": epoch}
-        return not is_refused(pod, OperationCode.DESCRIBE, body)
-
-    assert not is_described(changed.changed(table_id="another"), epoch)
-    assert not is_described(changed, epoch + 1)
-    assert is_described(changed, epoch)
+    assert await send(5, deletion_protection=True) == (True, True)
+    assert await send(4) == await send(6, table_id="another") == (False, True)
+    assert await send(5) == (True, True)
+    assert await send(6) == (True, False)
 
 
 @on_lone_pod
-async def test_a_description_that_differs_only_in_an_unknown_member_is_stored(pod):
-    later = table.to_json(pod.hosted.state.table) | {"of_a_later_release": 1}
+async def test_a_description_is_stored_with_its_unknown_members(pod):
+    later = table.to_json(pod.hosted.state.table) | {"of_a_later_release": 1, "revision": 9}
 
-    pod.ask(OperationCode.DESCRIBE, {"table": later, "epoch": pod.hosted.state.description_epoch})
+    pod.ask(OperationCode.DESCRIBE, {"table": later})
     await settled()
 
     assert table.to_json(pod.hosted.state.table) == later

@@ -246,7 +246,7 @@ class ArchiveManager:
         for each in list(self._record.timelines.values()):
             if each.days and each.table.table_id == table.table_id:
                 last = each.table.changed(
-                    policies=table.policies, tags=table.tags, access_revision=table.access_revision
+                    policies=table.policies, tags=table.tags, revision=table.revision
                 )
                 self._record.change_timeline(each.name, table=last)
 

@@ -117,7 +117,8 @@ class ArchiveRecord:
         self.stores = stores
 
     def save_timeline(self, timeline: TimelineRecord) -> None:
-        if self.timelines.get(timeline.name) != timeline:
+        known = self.timelines.get(timeline.name)
+        if known != timeline or known.table.revision != timeline.table.revision:
             self._write(f"lines/{timeline.name}", _members(timeline))
             self.timelines[timeline.name] = timeline
 

@@ -52,7 +52,7 @@ class ArchivedAccess:
         if own and (table_id == own.table_id if table_id else await self._covers(own, seconds)):
             return []
         known = [*await self._lookups.result(self._stored, name, table_id), *self._recorded()]
-        known.sort(key=lambda each: each.access_revision)  # A record may lag behind a window.
+        known.sort(key=lambda each: each.revision)  # A record may lag behind a window.
         last = {each.table_id: each for each in known if _is_meant(each, name, table_id)}
         return [each for each in last.values() if own is None or each.table_id != own.table_id]
 

@@ -39,4 +39,4 @@ def hand_on_policy(context: BackupContext, source: Table) -> None:
     """
     own, policy = context.catalog.tables[source.name], source.policy_of(None)
     if policy and not own.policy_of(None):
-        context.life.save(own.changed(policies=(*own.policies, policy)).succeeding(own))
+        context.life.save(own.changed(policies=(*own.policies, policy)))

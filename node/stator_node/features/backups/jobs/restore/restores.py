@@ -245,7 +245,8 @@ class Restores:
         """
         table, source = self._loader.table_of(job), from_json(job.facts["settings"])
         assert table is not None
-        if table.access_revision:
+        begun = restore_all.guarded_as(table, source)
+        if (table.policies, table.tags) != (begun.policies, begun.tags):
             source = restore_all.with_access_of(source, table)
         if table.name in rewind.unconfirmed and source.expires_by:
             rewind.note(table.name, NO_EXPIRY.format(source.expires_by))

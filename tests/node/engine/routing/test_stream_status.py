@@ -1,4 +1,4 @@
-"""A gateway does not show a change as finished while a partition lacks it."""
+"""A gateway shows a change of a stream as under way exactly while a partition lacks it."""
 
 import asyncio
 from types import SimpleNamespace
@@ -7,8 +7,7 @@ import pytest
 
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.requests.tables import create_table
-from stator_node.engine.cluster_client.partial_changes import ShownTables, shown
-from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.routing.streams import ClusterStreams, _as_fed
 from support import virtual_hosts
 from support.engine.lost_leaders import lose_leader
 from support.one_node import table_body
@@ -21,7 +20,7 @@ from support.small_cluster import QuietCluster
 async def test_a_stream_is_not_shown_as_enabled_while_a_partition_lacks_it():
     def statuses():
         (stream,) = ClusterStreams(cluster.view, None, cluster.view).streams(0)
-        return ShownTables(cluster.view)["Music"].status, stream.status
+        return cluster.catalog.tables["Music"].status, stream.status
 
     async with QuietCluster() as cluster:
         await cluster.create_table()
@@ -39,19 +38,21 @@ async def test_a_stream_is_not_shown_as_enabled_while_a_partition_lacks_it():
 
 
 @pytest.mark.parametrize(
-    "keys, change",
+    "labels, change",
     [
-        ({LEFT: "new", RIGHT: "old"}, "ENCRYPTION"),
+        ({LEFT: "new", RIGHT: "old"}, "STREAM"),
         ({WHOLE: "new", RIGHT: "old"}, None),
         ({LEFT: "new"}, None),
     ],
     ids=["half done", "left over from a merge", "not heard"],
 )
-def test_a_change_is_under_way_only_while_some_hashes_have_another_setting(keys, change):
+def test_a_change_is_under_way_only_while_some_hashes_have_another_setting(labels, change):
     table = create_table.parse(table_body("Music")).table(iter([1]), "id", 0.0, "region", "1")
     feeds = [
-        SimpleNamespace(table=table.changed(key_name=name), descriptor=SimpleNamespace(range=held))
-        for held, name in keys.items()
+        SimpleNamespace(
+            table=table.changed(latest_stream_label=name), descriptor=SimpleNamespace(range=held)
+        )
+        for held, name in labels.items()
     ]
 
-    assert shown(table.changed(status="ACTIVE", key_name="new"), feeds).change_under_way == change
+    assert _as_fed(table.changed(latest_stream_label="new"), feeds).change_under_way == change
