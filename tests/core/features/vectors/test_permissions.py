@@ -35,7 +35,7 @@ def test_it_is_on_the_index_here_with_the_tables_tags_however_the_table_is_named
 @pytest.mark.parametrize("action", ["dynamodb:*", ["dynamodb:Query", "dynamodb:SearchVectors"]])
 def test_an_allow_that_limits_items_or_attributes_allows_no_search(condition, action):
     [need] = of_search(search(1, 2, 3, TableName="Music"), lookup_of(TABLE))
-    need.resource = need.resource.replace(need.owner, ACCOUNT)
+    need.resource = need.resource.replace(need.account, ACCOUNT)
     limited, refusal = allow(Action=action, Condition=condition), Evaluator(9).refusal
 
     assert "because no identity-based policy allows" in refusal(user(limited), need, {}).message

@@ -30,7 +30,14 @@ async def test_followers_respond_on_the_leaders_links():
 
 def test_a_leader_that_nobody_can_call_is_replaced_before_the_links_to_it_time_out():
     cluster = ClusterWorld(0, Shape(parts=1, settings=Settings(quiesce_after=0)), (SPREAD,))
-    leaders = lambda: {node.name for node, hosted in cluster.hosted() if hosted.may_write}
+
+    def leaders():
+        return {
+            node.name
+            for node, hosted in cluster.hosted()
+            if hosted.may_write and hosted.state.table.name == SPREAD.name
+        }
+
     with ending(cluster.world):
         BankWorld(cluster).commands.begin()
         cluster.run(3.0)

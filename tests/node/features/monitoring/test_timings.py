@@ -18,7 +18,7 @@ def view_of(cluster, asking):
         pod.node_id: SimpleNamespace(
             node_id=pod.node_id,
             zone=pod.node.host.links.hello.zone,
-            report={} if pod is asking else {"life": 1},
+            has_reported=pod is not asking,
         )
         for pod in cluster.pods
     }
