@@ -31,6 +31,8 @@ from stator_core.engine.system_partition.records import first_state
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.routing.catalog_reader import CatalogReader
+from stator_node.engine.routing.own_reads import OwnReads
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.log_store import ReplicaRecord, first_records
@@ -39,9 +41,9 @@ from stator_node.engine.storage_node import node as storage_node
 from stator_node.engine.storage_node.requests.birth_requests import incarnation_operation
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.system_partition.client import SystemClient
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
@@ -332,16 +334,15 @@ class LargePool:
             Links(self._hello(node, "gateway"), clock, chance.random),
         )
         view = ClusterView(links, clock, node.zone)
-        reading = TableReading(view.all_tables, view.statistics, clock, ACCOUNT)
-        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
-        calls, control = (
-            PartitionCalls(view, clock, chance.random),
-            ControlLink(remote.operation, remote),
-        )
+        calls = PartitionCalls(view, clock, chance.random)
+        reader = CatalogReader(SystemClient(calls))
+        own_reads = OwnReads(view, reader.confirm, view.statistics, clock, ACCOUNT)
+        remote = RemoteTables(links, view.poll, own_reads.answer, lambda: view.epoch)
+        control = ControlLink(remote.operation, remote)
         operations = remote.operations(features.names())
         role = GatewayRole(settings, view, control, operations, Sources(), clock)
         pods = self._look_for(self._first_leaders, links, view.met)
-        for each in (pods, self._look_for(SUPERVISORS, links, remote.joined), view):
+        for each in (pods, self._look_for(SUPERVISORS, links, remote.joined), view, reader):
             node.loop.create_task(each.run())
         for feature in features.all:
             feature.cluster_gateway(role, calls)

@@ -52,8 +52,10 @@ class Told:
     def streams(self, horizon: int, _table_arn: str | None = None) -> list[Stream]:
         return streams_of(STREAMED, self.shards, horizon, deleted=False)
 
-    def check_absent(self, *_) -> None:
+    def check_no_stream(self, *_) -> None:
         """It knows all that exists."""
+
+    check_no_shard = check_no_stream
 
     def check_whole(self, _stream: Stream) -> None:
         """They are what they are."""

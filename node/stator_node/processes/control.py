@@ -12,7 +12,6 @@ from stator_node import machine
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, newer_access
 from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.deleted_tables import awaits_partitions, is_half_created
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
@@ -89,7 +88,6 @@ def cluster_control(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
     role.at_start(partial(_reconcile, role))  # before any port is opened
-    role.internal[NEWER_ACCESS] = partial(newer_access, catalog)
     role.before_undeletion.append(work.check_undeletion)
     for feature in features.all:
         feature.cluster_control(role, data)

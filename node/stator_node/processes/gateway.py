@@ -18,17 +18,18 @@ from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
 from stator_node import machine, periodic
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
-from stator_node.engine.cluster_client.fresh_polls import FreshPolls
+from stator_node.engine.cluster_client.catalog_copy import KnownTables
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import RecentKeys
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, follow_access, refresh_access
+from stator_node.engine.routing.catalog_reader import CatalogReader
+from stator_node.engine.routing.own_reads import OwnReads
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
-from stator_node.engine.routing.streams import ClusterStreams, KnownTables
+from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.routing.unknown_tables import UnknownTables
-from stator_node.engine.tables.describing import TableReading
+from stator_node.engine.system_partition.client import SystemClient
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
@@ -39,6 +40,7 @@ from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.engine.usage.deltas import Sources
 from stator_node.features.encryption import status
 from stator_node.interfaces import Clock, Executor
+from stator_node.pending import as_pending
 from stator_node.processes import process
 from stator_node.processes.features import Features
 from stator_node.processes.serving import serving
@@ -63,6 +65,7 @@ def cluster_router(
     view = calls.view
     if not role.settings.strict:  # `--strict` keeps stale reads, so that tests can meet them.
         calls.recent = RecentKeys()
+    calls.read_catalog = role.read_catalog or partial(as_pending, None)  # or it is in this process
     role.add_metrics(partial(_old_read_families, view))
     for feature in features.all:
         feature.cluster_gateway(role, calls)
@@ -77,11 +80,15 @@ def _old_read_families(view: ClusterView) -> Iterator[Family]:
     yield Family("stator_gateway_old_reads_total", "counter", said, one(view.old_reads))
 
 
-def _poll_for_unknown_tables(role: GatewayRole, view: ClusterView) -> None:
+def _look_up_unknown_tables(role: GatewayRole, view: ClusterView, reader: CatalogReader) -> None:
     regions = role.settings.regions
     others = regions.others if regions else frozenset()
-    role.refresh_tables = poll = FreshPolls(view).next
-    role.add_stage("unknown tables", partial(UnknownTables, view, poll, others))
+    role.read_catalog = reader.confirm
+
+    def stage(inner: Executor) -> Executor:
+        return UnknownTables(view, reader.confirm, others, role.turned_away, inner)
+
+    role.add_stage("unknown tables", stage)
 
 
 async def _serve(settings: GatewaySettings) -> int:
@@ -103,16 +110,17 @@ async def _serve(settings: GatewaySettings) -> int:
     def shown(table: Table) -> TableStatistics:
         return replace(view.statistics(table), encryption=status.of_nodes(view.nodes.values()))
 
-    reading = TableReading(view.all_tables, shown, clock, settings.account)
-    remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )
+    reader = CatalogReader(SystemClient(partition_calls))
+    own_reads = OwnReads(view, reader.confirm, shown, clock, settings.account)
+    remote = RemoteTables(links, view.poll, own_reads.answer, lambda: view.epoch)
     control = ControlLink(remote.operation, remote, seeks_supervisor=bool(settings.supervisor))
     operations = remote.operations(features.names())
     role = GatewayRole(settings, view, control, operations, Sources(), clock, view.problems)
     role.compress_links(links.compression)
-    _poll_for_unknown_tables(role, view)
+    _look_up_unknown_tables(role, view, reader)
     router = partial(cluster_router, features, partition_calls, view, clock)
     seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)
     pods = seeds(settings.seeds, joined=view.met, takes_latest=True)
@@ -126,10 +134,7 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     # These outlive the role, whose last audit records still need the cluster.
     cuts = LinkCuts(links, view.problems)
-    background = [periodic.start(each.run) for each in (pods, supervisor, view, cuts)]
-    access = view, remote.operation(NEWER_ACCESS), remote.has_supervisor
-    role.refresh_access = partial(refresh_access, *access)
-    background.append(periodic.start(partial(follow_access, *access)))
+    background = [periodic.start(each.run) for each in (pods, supervisor, view, reader, cuts)]
     background += renewing(settings.tls, links)
     background.append(clock.follow(view, view.problems))
     try:
@@ -138,6 +143,7 @@ async def _serve(settings: GatewaySettings) -> int:
         async with serving(role, features, router) as servers:
             await pods.look()  # A pod that has not been met may know of tables that no other does.
             await view.first_reports(lambda: not (stopped.is_set() or pods.superseded.is_set()))
+            await reader.first()
             for ready in role.ready:
                 await ready()
             health.serves(process.nothing_to_hand_over, role.families)

@@ -30,7 +30,7 @@ STAGES: Final = (
     "failed requests",  # logs them at the level debug
     "audit",
     "sessions",
-    "unknown tables",  # polls the storage pods before a table is denied
+    "unknown tables",  # reads the catalog before a table is denied
     "DAX authorization",
     "authorization",
     "forwarding",  # to the Region that the request is signed for
@@ -57,17 +57,13 @@ class KnownTables(Protocol):
     def with_policies(self) -> Set[str]: ...
     @property
     def unconfirmed(self) -> Set[str]:
-        """The tables whose policies and tags may be older than those in force."""
-
-    @property
-    def unconfirmed_since_start(self) -> Set[str]:
-        """The unconfirmed tables that it found at its start. They may have long had a policy."""
+        """The tables whose policies and tags may be of any age, while there is no catalog."""
 
     def serving(self, name: str) -> Table:
         """Return the table that item operations reach by this name or ARN. Raises DynamoDBError."""
 
-    def check_informed(self) -> None:
-        """Raise ServiceUnavailable while a table that is not among `tables` may exist."""
+    def check_catalog(self) -> None:
+        """Raise ServiceUnavailable while `tables` may lack any table, however old."""
 
 
 class TurnedAway(Protocol):
@@ -138,10 +134,8 @@ class GatewayRole(Role):
         self.clock = clock
         self.checks_keys = False  # whether a key that it does not know is refused
         self.turned_away: TurnedAway = ignore_refusal
-        # Brings the supervisor's policies and tags of some tables into `known`, where that may lag.
-        self.refresh_access: Callable[[list[Table]], Awaitable[None]] | None = None
-        # Brings new tables into `known`, likewise.
-        self.refresh_tables: Callable[[], Pending[None]] | None = None
+        # Brings `known` up to date where that may lag: `CatalogReader.confirm`.
+        self.read_catalog: Callable[[], Pending[None]] | None = None
         self.answered: Callable[[], float] = float  # counts requests, once it is assembled
         # With an audit, this is `Auditor.record_event` once the stages are assembled.
         self.record_event: Callable[[str, dict[str, Any], str, float], None] | None = None

@@ -96,7 +96,7 @@ def _what_is_back(gateway):
     account, table = gateway.directory.newest, gateway.view.tables.get(GUARDED)
     if account is not None and REVOKED in account.users:
         return "a deleted user"
-    in_doubt = gateway.view.unconfirmed_since_start
+    in_doubt = gateway.view.unconfirmed
     if table is not None and not table.policies and GUARDED not in in_doubt:
         return "a table's old policy"
     return ""

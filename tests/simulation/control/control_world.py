@@ -26,6 +26,8 @@ from stator_core.model.formats import item_format
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.routing.catalog_reader import CatalogReader
+from stator_node.engine.routing.own_reads import OwnReads
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.supervisor.disk_watch import DiskWatch
@@ -40,7 +42,6 @@ from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.folder_copy import COPY_OF_KEY
 from stator_node.engine.system_partition.leadership import Leadership, NotYet
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
@@ -259,13 +260,15 @@ class ControlWorld(ClusterWorld):
         links = Links(self._hello(node, node.name, "gateway"), clock, chance.random)
         view, directory = ClusterView(links, clock, node.zone), AccountCache(clock)
         clock.follow(view, view.problems)
-        reading = TableReading(view.all_tables, view.statistics, clock, ACCOUNT)
-        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
         client = SystemClient(PartitionCalls(view, clock, chance.random))
+        reader = CatalogReader(client)
+        own_reads = OwnReads(view, reader.confirm, view.statistics, clock, ACCOUNT)
+        remote = RemoteTables(links, view.poll, own_reads.answer, lambda: view.epoch)
         replicas = ReplicaAccount(client, self.pool_key, ACCOUNT)
         sync = AccountSync(directory, remote.ask, clock, ACCOUNT, replicas)
         pods = self._seeds(self.identities, links, view.met)
-        for each in (pods, self._seeds(self.supervisors, links, remote.joined), view, sync):
+        supervisors = self._seeds(self.supervisors, links, remote.joined)
+        for each in (pods, supervisors, view, reader, sync):
             node.loop.create_task(each.run())
         gateway = ControlGateway(node.name, view, remote, directory, sync)
         self.clients[node.name] = gateway

@@ -17,9 +17,11 @@ from stator_core.engine.system_partition.candidates import Pool
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.problems import Cause
 from stator_core.raft.settings import Settings
+from stator_node.engine.cluster_client import partition_view
 from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.partition_view import PartitionView
 from support.api.control_plane import table_body
 from support.variants import thorough_but
 
@@ -150,17 +152,18 @@ def any_replica_gives_the_account(patch):
 
 
 def any_replica_confirms_a_policy(patch):
-    patch.setattr(NewestDescriptions, "is_confirmed", lambda *_: True)
+    patch.setattr(partition_view, "is_of_majority", lambda _: True)
     return partial(gray.zone_returns, name="c1", restarts=True), "old policy has come back"
 
 
 def without_a_leader_any_report_counts(patch):
-    def choose(_self, _identifier, replicas, led):
-        has_leader = bool(list(led))
-        best = max(replicas, key=lambda each: has_leader and each.leads)
-        return has_leader, best.table
+    usual = PartitionView._describe
 
-    patch.setattr(NewestDescriptions, "choose", choose)
+    def describe(view, identifier, replicas):
+        return usual(view, identifier, [*filter(view.leads, replicas)] or replicas)
+
+    patch.setattr(PartitionView, "_describe", describe)
+    patch.setattr(NewestDescriptions, "choose", lambda _self, replicas, _: replicas[0].table)
     return partial(gray.zone_returns, name="c1", restarts=False), "old policy has come back"
 
 

@@ -29,8 +29,6 @@ TEMPORARY = re.compile(
     "Throttling|ProvisionedThroughputExceeded|TransactionConflict|TransactionInProgress"
     "|ReplicatedWriteConflict|KMS key|Signature (expired|not yet)"
 )
-UNHEARD = "not been heard yet"
-UNHEARD_SECONDS = 15.0  # longer than a gateway takes to learn of a table
 RESENT = " resent"  # HTTP cannot mark an attempt as the stream does, so its id ends with this.
 NO_SUPERVISOR = re.compile("nobody answers|refuses:|not answer|cluster.json|cannot be reached")
 
@@ -109,7 +107,7 @@ class Client:
         One that matches `retry_if` is waited out.
         `check` is called after each attempt, and may raise Refused to end the call.
         """
-        may_be_done, heard_at = False, self._run.now
+        may_be_done = False
         while True:
             try:
                 return await self.once(region, operation, body)
@@ -122,12 +120,6 @@ class Client:
                     raise
             except Failed as error:
                 may_be_done |= isinstance(error, Unknown)
-                # With lost nodes in two zones, a table that is gone gets this 503 for good.
-                serves = self._run.copies(lambda it: it.table.name == body.get("TableName"))
-                if serves or UNHEARD not in str(error) or len({it.zone for it in region.dead}) < 2:
-                    heard_at = self._run.now
-                elif self._run.now > heard_at + UNHEARD_SECONDS:
-                    raise Refused(str(error)) from None
                 await self.wait(error)
             finally:
                 check()

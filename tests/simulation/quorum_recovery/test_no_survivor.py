@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from simulation.product.client import UNHEARD, NotDone, Refused
+from simulation.product.client import NotDone, Refused
 from simulation.quorum_recovery import test_reconciliation
 from simulation.quorum_recovery.recovery_world import STREAM
 from simulation.quorum_recovery.test_deletions_and_fills import (
@@ -51,7 +51,7 @@ def test_two_new_volumes_deny_no_table_while_the_survivor_is_down(follow):
         with survivor.down():
             pool.region.gateways[0].crash()
             await asyncio.sleep(10)
-            with pytest.raises(NotDone, match=UNHEARD):
+            with pytest.raises(NotDone, match="knows what tables exist"):
                 await pool.client.once(pool.region, "Scan", {"TableName": "Music"})
 
     follow(story, 3)

@@ -78,6 +78,7 @@ class CachedCluster(SmallCluster):
         view = ClusterView(Links(hello, self.clock, chance), self.clock, "z1")
         for pod in self.pods:
             view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
+        view.catalog = self.catalog
         router = ClusterRouter(view, PartitionCalls(view, self.clock, chance), {})
         self.caches.append(cache := CacheOf(view, router, self.clock, chance, **rules))
         self._polls.append(asyncio.create_task(view.run()))

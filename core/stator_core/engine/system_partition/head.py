@@ -27,13 +27,15 @@ class Head:
     """The leading supervisor's epoch, and the number of the last write.
 
     `revision` counts the writes of all epochs, and `account_revision` is the last that changed the
-    account.
+    account. `catalog_version` names the last that changed the catalog. It has that write's epoch in
+    it, so it never comes twice, even if a quorum recovery has turned the revisions back.
     """
 
     epoch: int = 0
     supervisor: str = ""
     revision: int = 0
     account_revision: int = 0
+    catalog_version: str = ""
 
     def claimed(self, supervisor: str, after: int, epoch: int) -> Head:
         """Return the head after a claim. It fails, unchanged, if the epoch is no longer `after`."""
@@ -41,15 +43,21 @@ class Head:
             return self
         return replace(self, epoch=epoch, supervisor=supervisor)
 
-    def written(self, epoch: int, revision: int, *, of_account: bool) -> Head:
+    def written(
+        self, epoch: int, revision: int, *, of_account: bool, of_catalog: bool = False
+    ) -> Head:
         """Return the head after a write. It is unchanged unless this is the leader's next one."""
         if epoch != self.epoch or revision != self.revision + 1:
             return self
         account_revision = revision if of_account else self.account_revision
-        return Head(epoch, self.supervisor, revision, account_revision)
+        catalog_version = f"{epoch}.{revision}" if of_catalog else self.catalog_version
+        return Head(epoch, self.supervisor, revision, account_revision, catalog_version)
 
     def to_json(self) -> dict[str, Any]:
-        return {"version": VERSION, **asdict(self)}
+        members = {"version": VERSION, **asdict(self)}
+        if not self.catalog_version:
+            del members["catalog_version"]
+        return members
 
     def stored(self) -> bytes:
         """Return the value to store under HEAD_KEY."""
@@ -60,7 +68,7 @@ def from_json(members: dict[str, Any]) -> Head:
     """Read a head from JSON. Raises ValueError for another version."""
     if (version := members["version"]) != VERSION:
         raise ValueError(f"the control store is of version {version}, this code reads {VERSION}")
-    return Head(*(members[name] for name in asdict(Head())))
+    return Head(**{name: members[name] for name in asdict(Head()) if name in members})
 
 
 def read(stored: bytes | None) -> Head:

@@ -15,7 +15,7 @@ is full. Two reads need one thing more:
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Literal, TypeAlias
+from typing import Any, Final, Literal, TypeAlias
 
 import orjson
 
@@ -35,6 +35,8 @@ from stator_core.model.keys.key_format import (
 from stator_core.model.tables.table import Index, Table
 
 Family: TypeAlias = Literal["items", "indexes"]
+
+NO_INDEX: Final = "The table does not have the specified index: "
 
 
 @dataclass(slots=True)
@@ -198,7 +200,7 @@ def find_index(
         return None
     index = table.index(name)
     if index is None or index.status == "DELETING" or index.backfilling is False:
-        raise ValidationException(f"The table does not have the specified index: {name}")
+        raise ValidationException(NO_INDEX + name)
     if index.vector is not None:
         raise ValidationException(f"{operation} operation not supported on this index type.")
     if index.status == "CREATING":

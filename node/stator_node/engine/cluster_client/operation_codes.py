@@ -85,10 +85,11 @@ class OperationCode(IntEnum):
     WITH_EPOCH = 81  # its body: `system_partition/epochs.py`
     TELL_ADDRESSES = 82  # like JOIN, but removes no member
     BIRTH = 83  # its body: `birth_requests.py`
-    SYSTEM_LEASE = 84  # from here to 87: `system_partition/messages.py`
+    SYSTEM_LEASE = 84  # from here to 88: `system_partition/messages.py`
     SYSTEM_CLAIM = 85
     SYSTEM_WRITE = 86
     SYSTEM_READ = 87
+    SYSTEM_CATALOG = 88
     CLUSTER_CALLERS = 92
     AWAIT_QUESTION = 93  # `monitoring/callers/`
     ARCHIVE_COVERS = 96  # these four: `archive/node_requests.py`

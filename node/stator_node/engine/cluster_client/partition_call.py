@@ -16,7 +16,8 @@ The promise: a write is executed at most once. The status of a try says whether 
 Without that rule, an `ADD count 1` whose answer was lost would count twice.
 
 The view (`view.py`) is only a guess, because the replica checks its own lead and range. A wrong
-guess costs one redirect, which corrects the view.
+guess costs one redirect, which corrects the view. A client is told that its table or index does not
+exist only after a read of the catalog.
 """
 
 from __future__ import annotations
@@ -35,9 +36,16 @@ from stator_core.engine.partitions.map import PartitionMap
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
-from stator_node import periodic
+from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG, denial_of, is_denial, name_in
+from stator_node.engine.cluster_client.hedges import (
+    HEDGE_SECONDS,
+    HEDGES_SAVED_MAX,
+    LEADER_HEDGE_SECONDS,
+    LEADER_HEDGES_SAVED_MAX,
+    Hedges,
+)
 from stator_node.engine.cluster_client.histories import request_history
-from stator_node.engine.cluster_client.operation_codes import OperationCode, name_of
+from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode, name_of
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
 from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
@@ -54,16 +62,6 @@ logger = logging.getLogger(__name__)
 REQUEST_SECONDS_MAX: Final = 5.0  # for one try
 TOTAL_SECONDS_MAX: Final = 8.0  # for all tries together; clients give up after ten and more
 TRY_SECONDS_MIN: Final = 0.05
-HEDGE_SECONDS: Final = 0.05  # how long an eventual read waits before it asks a second replica
-HEDGE_LOOK_SECONDS: Final = 0.01
-# Each eventual read earns a fraction of a hedge, and only a few can be saved up. When every replica
-# is slow, twice the load would not help.
-HEDGES_PER_READ: Final = 0.05
-HEDGES_SAVED_MAX: Final = 20.0
-# A read of a recent write waits longer for the leader, because its hedge may lack that write. Many
-# hedges are saved up, so that all such reads can leave a leader that has frozen.
-LEADER_HEDGE_SECONDS: Final = 0.25
-LEADER_HEDGES_SAVED_MAX: Final = 2_000.0
 # After that many redirects, any current replica may answer such a read.
 ROUTED_TRIES_MAX: Final = 4
 RETRY_SECONDS_MIN: Final = 0.005
@@ -77,6 +75,8 @@ UNDELETED: Final = "The table has been deleted and undeleted meanwhile: try agai
 _OF_A_CURRENT_REPLICA: Final = EVENTUAL | CURRENT
 # Bound once, because an enumeration's members cost a lookup each time.
 _SCAN: Final = OperationCode.SCAN
+# The requests for items that a client has addressed to a table by its name.
+_BY_NAME: Final[frozenset[int]] = frozenset((*NAMES, *NAMELESS))
 _NO_AGES: Final[Mapping[str, int | None]] = {}
 _NOBODY: Final[frozenset[str]] = frozenset()
 
@@ -133,6 +133,8 @@ class PartitionCall(Pending[bytes]):
         "_hedges",
         "_identifier",
         "_is_write",
+        "_may_be_done",
+        "_name",
         "_node_id",
         "_operation",
         "_partition",
@@ -182,6 +184,8 @@ class PartitionCall(Pending[bytes]):
         self._is_write = is_write
         self._began, self._deadline = began, began + seconds
         self._tries = 0
+        self._may_be_done = False  # by an earlier try
+        self._name: str | None = None  # of its table or index, if it has found no partition
         self._hedged = False  # two replicas have been asked, and neither has answered yet
         # The nodes that have not served an eventual read since one answered with its age: node id
         # to that age, or None for another failure.
@@ -197,6 +201,7 @@ class PartitionCall(Pending[bytes]):
         else:
             partition = span.first_partition(view.map_of(self._identifier))
         if partition is None:
+            self._name = self._name or name_in(view, self._identifier)
             self._again()
             return
         if not (_holds_all(partition, places) if span is None else span.lies_in(partition)):
@@ -323,7 +328,7 @@ class PartitionCall(Pending[bytes]):
         elif self._hedged:
             self._hedged = False  # The other replica has yet to answer, and its answer decides.
         elif status is Status.REFUSED:
-            self.fail(refused_error(body))
+            self._refused(refused_error(body))
         else:
             self._missed(second or self._node_id, status, body)
 
@@ -381,13 +386,15 @@ class PartitionCall(Pending[bytes]):
         if self._ages:
             self._ages = {**self._ages, node_id: None}
         view.doubt_leader(self._partition.partition_id, node_id)
+        if status is Status.UNKNOWN:
+            self._may_be_done = True
         if status is Status.REDIRECT:
             view.learn(body)
             self._again(at_once=self._tries <= 2)
         elif status is Status.UNKNOWN and self._is_write:
             self.fail(InternalServerError(UNKNOWN_OUTCOME))
         elif "name" in members and self._is_refused(node_id, body):
-            self.fail(refused_error(body))
+            self._refused(refused_error(body))
         else:
             self._again()
 
@@ -428,49 +435,44 @@ class PartitionCall(Pending[bytes]):
         if present != self._undeletions and self._operation in NAMELESS:
             self.fail(ServiceUnavailable(UNDELETED))
         elif (self._tries or identifier in view.vanished) and view.is_gone(identifier):
-            self.fail(ServiceUnavailable(GONE))  # A new request learns of the deletion.
+            self._gone()
         else:
-            self.attempt(self._calls.clock.monotonic())
+            self._attempt_now()
 
+    def _refused(self, error: DynamoDBError) -> None:
+        """A partition can say that it serves no table, but not that the name has none."""
+        read_catalog = self._calls.read_catalog
+        if read_catalog is not None and self._operation in _BY_NAME and is_denial(error):
+            read_catalog().listen(partial(self._deny_or, self._again))
+        else:
+            self.fail(error)
 
-class Hedges:
-    """Sends slow eventual reads to a second replica, within a budget."""
+    def _gone(self) -> None:
+        """End a call for whose table or index no pod reports a replica."""
+        read_catalog, operation = self._calls.read_catalog, self._operation
+        is_of_client = operation in _BY_NAME or operation is OperationCode.READ_CHANGES
+        may_have_committed = operation is OperationCode.DECIDE and self._may_be_done
+        if read_catalog is not None and is_of_client and not may_have_committed:
+            read_catalog().listen(partial(self._deny_or, self._attempt_now))
+        else:
+            self.fail(ServiceUnavailable(GONE))
 
-    def __init__(
-        self, clock: Clock, loop: asyncio.AbstractEventLoop, seconds: float, saved_max: float
-    ) -> None:
-        self._seconds = seconds
-        self._clock = clock
-        self._loop = loop
-        self._due: dict[PartitionCall, float] = {}  # the oldest first
-        self._looking = False
-        self._saved = self._saved_max = saved_max
+    def _attempt_now(self) -> None:
+        self.attempt(self._calls.clock.monotonic())
 
-    def watch(self, call: PartitionCall, now: float) -> None:
-        """Hedge the call when its time is over, unless `forget` comes first."""
-        if self._saved < self._saved_max:
-            self._saved = min(self._saved_max, self._saved + HEDGES_PER_READ)
-        self._due[call] = now + self._seconds
-        if not self._looking:
-            self._looking = True
-            self._loop.call_later(self._seconds, self._look)
-
-    def forget(self, call: PartitionCall) -> None:
-        self._due.pop(call, None)
-
-    @periodic.timer
-    def _look(self) -> None:
-        """Hedge the calls that are due. One timer serves all, since few reads wait so long."""
-        now = self._clock.monotonic()
-        while self._due:
-            call, at = next(iter(self._due.items()))
-            if at > now:
-                self._loop.call_later(max(HEDGE_LOOK_SECONDS, at - now), self._look)
-                return
-            del self._due[call]
-            if self._saved >= 1 and call.hedge(now):
-                self._saved -= 1
-        self._looking = False
+    def _deny_or(self, go_on: Callable[[], None], read: Pending[None]) -> None:
+        """Fail with what the catalog says of the table, or go on if that exists."""
+        catalog = self._calls.view.catalog
+        if read.error is not None or catalog is None:
+            self.fail(read.error or ServiceUnavailable(NO_CATALOG))
+            return
+        name = self._partition.table_name if self._tries else self._name
+        if self._operation not in _BY_NAME:
+            name = None
+        if (denial := denial_of(catalog, self._identifier, name)) is None:
+            go_on()
+        else:
+            self.fail(denial)
 
 
 class PartitionCalls:
@@ -495,6 +497,8 @@ class PartitionCalls:
         self.hedges = Hedges(clock, self.loop, HEDGE_SECONDS, HEDGES_SAVED_MAX)
         self.leader_hedges = Hedges(clock, self.loop, LEADER_HEDGE_SECONDS, LEADER_HEDGES_SAVED_MAX)
         self.recent: RecentKeys | None = None  # set where the calls are those of clients
+        # Likewise. It resolves once the view has the catalog as it is after the call.
+        self.read_catalog: Callable[[], Pending[None]] | None = None
         self.make: Callable[..., PartitionCall] = PartitionCall  # or that of `traced_call.py`
 
     def send(

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Iterable
 from itertools import islice
 from typing import Any, Final
 
@@ -21,8 +20,10 @@ from stator_core.engine.partitions.map import LeaderHint, LeaderHints, Partition
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.feeds.deleted_tables import names_with_policies
 from stator_core.model.tables.description import TableStatistics
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy, KnownTables, as_deleted
+from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions, is_of_majority
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica, parse_replica
 from stator_node.engine.cluster_client.reports import (
     FeedView,
@@ -39,8 +40,6 @@ from stator_node.interfaces import Clock
 logger = logging.getLogger(__name__)
 
 REPORT_AGE_SECONDS_MAX: Final = 5.0  # an older report says nothing of who leads
-# Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
-FIRST_REPORTS_SECONDS: Final = 3.0
 VANISHED_MAX: Final = 256
 
 
@@ -51,13 +50,13 @@ class PartitionView:
         self.links = links
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
-        self._newest = NewestDescriptions()
-        self.deleted = self._newest.deleted  # by identifier: clients can read only their streams
+        self.deleted: dict[int, Table] = {}  # by identifier: clients can read only their streams
+        # A supervisor's own catalog, or a gateway's copy. Without one, no table is denied.
+        self.catalog: KnownTables | None = None
         self.guarded: set[int] = set()  # the identifiers of guarded tables and their indexes
         self.undeletion_flags: dict[int, int] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
-        self.unconfirmed: set[str] = set()  # tables whose description may be out of date
-        self.unconfirmed_since_start: set[str] = set()  # those that some first report had
+        self.unconfirmed: set[str] = set()  # see `_note_unconfirmed`
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
@@ -69,10 +68,11 @@ class PartitionView:
         self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
         self._changed: set[int] = set()  # identifiers of tables that have changed
         self._believed: set[str] = set()  # the nodes that reported a moment ago
-        self._combined_at: dict[str, float] = {}  # when each node's first report was combined
         self._feeds: dict[int, dict[int, FeedView]] = {}
-        self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
-        self._found: set[int] = set()  # identifiers of the tables in any node's first report
+        self._newest = NewestDescriptions()
+        self._copy = CatalogCopy()
+        self._described: dict[int, Table] = {}  # by identifier, without the deleted ones
+        self._confirmed: set[int] = set()  # identifiers of tables that a majority has reported
 
     def fresh(self) -> list[NodeView]:
         """Return the pods whose latest report is recent enough to believe."""
@@ -170,24 +170,15 @@ class PartitionView:
         if leader is not None:
             self.hints.note(LeaderHint(descriptor.partition_id, leader, term))
 
-    def leaderless_tables(self) -> list[Table]:
-        """Return the tables without a reachable leader. A dead one's report is believed longer."""
-        is_up = self.links.is_up
-        are_all_up = all(map(is_up, self._believed))
-        return [
-            table
-            for identifier, (has_leader, table) in self._described.items()
-            if not has_leader
-            or not (are_all_up or any(is_up(it.node_id) for it in self._writers_of(identifier)))
-        ]
-
-    def learn_access(self, recorded: Iterable[Table]) -> None:
-        """Use these committed records from now on, if their revisions are greater."""
-        for table in recorded:
-            self._newest.learn(table)
-            self._changed.add(table.identifier)
-        if self._changed:
-            self._combine()
+    def learn_catalog(self, copy: CatalogCopy) -> None:
+        """Take a new copy of the catalog. Its records are descriptions like those of replicas."""
+        before, after = self._copy.by_identifier, copy.by_identifier
+        self.catalog = self._copy = copy
+        self._changed.update(key for key, record in after.items() if before.get(key) is not record)
+        # A table that has no record is combined again, in case it has been dropped or is back.
+        heard = [next(iter(each.values())).table for each in self._by_table.values() if each]
+        self._changed |= (before.keys() | {table.identifier for table in heard}) - after.keys()
+        self._combine()
 
     def statistics(self, table: Table) -> TableStatistics:
         """Add up the counts and sizes that the table's partitions have reported."""
@@ -205,7 +196,7 @@ class PartitionView:
         is_current = not (self.nodes[replica.node_id].has_missed_poll or replica.rebuilding)
         return replica.has_counted, is_current, replica.term, replica.leads
 
-    def _take_replicas(self, node: NodeView, report: dict[str, Any], *, is_first: bool) -> None:
+    def _take_replicas(self, node: NodeView, report: dict[str, Any]) -> None:
         """Keep the replicas that a report lists, and drop those that the node no longer holds."""
         started_at = self._clock.now() - node.report.life / 1000
         here: set[int] = set(report.get("held", ()))
@@ -219,8 +210,6 @@ class PartitionView:
                 continue
             here.add(replica.descriptor.partition_id)
             self._keep(node, replica)
-            if is_first:
-                self._found.add(replica.descriptor.table_identifier)
         if "held" in report or report.get("is_whole", True):
             for partition_id in node.replicas.keys() - here:
                 self._drop(node, partition_id)
@@ -272,57 +261,50 @@ class PartitionView:
                     each.descriptor.table_identifier for each in node.replicas.values()
                 }
         self._believed = fresh
-        for node_id in fresh - self._combined_at.keys():
-            self._combined_at[node_id] = self._clock.monotonic()
+        if self.catalog is not None:  # A supervisor's changes by itself.
+            self._changed |= self._described.keys() & self.catalog.deleted.keys()
         changed, self._changed = self._changed, set()
         self.changes += len(changed)
         for identifier in changed:
             self._combine_table(identifier)
         if changed <= {SYSTEM_IDENTIFIER}:
             if self.unconfirmed:
-                self._note_unconfirmed(self.unconfirmed)
+                self._note_unconfirmed()
             return
         self.hints.keep_only(self.maps.values())
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
         # A name belongs to the table that claims it with the greatest revision.
-        described = (table for _, table in self._described.values())
-        oldest_first = sorted(described, key=lambda table: (table.revision, table.identifier))
+        oldest_first = sorted(
+            self._described.values(), key=lambda table: (table.revision, table.identifier)
+        )
         self.tables = {table.name: table for table in oldest_first}
         self.undeletion_flags = flags_by_identifier(self.tables.values())
         guarded = [it for it in (*self.tables.values(), *self.deleted.values()) if it.is_guarded]
         self.guarded = {each for table in guarded for each in identifiers_of(table)}
         self.with_policies = names_with_policies(self.tables.values(), self.deleted.values())
-        self._note_unconfirmed(self.tables)
+        self._note_unconfirmed()
 
-    def _note_unconfirmed(self, names: Iterable[str]) -> None:
-        is_confirmed, tables = self._newest.is_confirmed, self.tables
-        self.unconfirmed = {
-            name
-            for name in names
-            if not is_confirmed(tables[name].identifier, self.replicas_of, self._surely_leads)
-        }
-        self.unconfirmed_since_start = {
-            name for name in self.unconfirmed if tables[name].identifier in self._found
-        }
-
-    def _surely_leads(self, replica: ReportedReplica) -> bool:
-        """Return whether a lead has lasted: a replaced leader that thaws claims it for a second."""
-        since, node = self._combined_at.get(replica.node_id), self.nodes[replica.node_id]
-        if since is None or node.heard_at is None or not replica.serves:
-            return False
-        return self.leads(replica) and node.heard_at - since > FIRST_REPORTS_SECONDS
+    def _note_unconfirmed(self) -> None:
+        """Find the tables whose policies may be of any age. None is, once there is a catalog."""
+        self.unconfirmed = set()
+        for table in self.tables.values() if self.catalog is None else ():
+            identifier = table.identifier
+            if identifier in self._confirmed or is_of_majority(self.replicas_of(identifier)):
+                self._confirmed.add(identifier)
+            else:
+                self.unconfirmed.add(table.name)
 
     def _combine_table(self, identifier: int) -> None:
         """Rebuild the map, leaders, feeds and description of one table or global index."""
         replicas = self.replicas_of(identifier)
         self.maps.pop(identifier, None)
         self._feeds.pop(identifier, None)
-        self._described.pop(identifier, None)
+        # An index's partitions describe the table too, but the table's own are more current.
+        own = [each for each in replicas if each.table.identifier == identifier]
+        is_described = identifier != SYSTEM_IDENTIFIER and self._describe(identifier, own)
         if not replicas:
             if self._by_table.pop(identifier, None) is not None:
                 self.vanished.append(identifier)
-            self._newest.forget(identifier)
-            self._found.discard(identifier)
             return
         leaders = [each for each in replicas if self.leads(each)]
         led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
@@ -334,16 +316,26 @@ class PartitionView:
         self.maps.update(maps)
         for hint in hints.by_partition.values():
             self.hints.note(hint)
-        if identifier == SYSTEM_IDENTIFIER:
-            return  # It is no table, and has no feed.
-        # An index's partitions describe the table too, but the table's own are more current.
-        own = [each for each in replicas if each.table.identifier == identifier]
-        self._feeds[identifier] = newest_feeds(own, maps.get(identifier), self._believed)
-        writable = [each.descriptor.partition_id for each in self._writers_of(identifier)]
-        if (newest := self._newest.choose(identifier, own, writable)) is not None:
-            self._described[identifier] = newest
+        if is_described:
+            self._feeds[identifier] = newest_feeds(own, maps.get(identifier), self._believed)
 
-    def _writers_of(self, identifier: int) -> list[ReportedReplica]:
-        """Return the leaders that can store a new description: one frozen for a merge cannot."""
-        replicas = self.replicas_of(identifier)
-        return [each for each in replicas if self.leads(each) and not each.frozen_for]
+    def _describe(self, identifier: int, replicas: list[ReportedReplica]) -> bool:
+        """Choose a table's description. Return whether it has one."""
+        self._described.pop(identifier, None)
+        self.deleted.pop(identifier, None)
+        # Without any replica a record counts as it is, so a new table does not serve yet.
+        table = self._copy.by_identifier.get(identifier)
+        if replicas:
+            if self.catalog is not None and identifier in self.catalog.deleted:
+                table = as_deleted(self.catalog.deleted[identifier])
+            table = self._newest.choose(replicas, table)
+        else:
+            self._newest.forget(identifier)
+            self._confirmed.discard(identifier)
+        if table is None or self._copy.has_dropped(table):
+            return False
+        if table.status == DELETED:
+            self.deleted[identifier] = table
+        else:
+            self._described[identifier] = table
+        return True

@@ -6,10 +6,8 @@ gateway that starts while the supervisor is unavailable finds every table. Routi
 replicas' figures, so `run` asks for none. Whoever reads figures calls `poll` or `long_poll` first.
 
 A view may be out of date. That is safe for routing, because a replica refuses what it does not
-lead or hold. But no replica can correct "there is no such table", so the view says that only once
-enough zones have reported (`check_informed`). Otherwise a gateway that had heard only a new, empty
-pod would answer ResourceNotFoundException for tables that exist. A gateway also polls again
-before it denies a table (`routing/unknown_tables.py`).
+lead or hold. But reports never show that a table does not exist: only `catalog` does, which a
+gateway reads again before it denies one (`routing/unknown_tables.py`).
 """
 
 from __future__ import annotations
@@ -22,14 +20,14 @@ from typing import Any, Final
 import orjson
 
 from stator_core import records
-from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
+from stator_core.errors import DynamoDBError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.json_types import Members
 from stator_core.model.tables.table import Table
 from stator_node import periodic
-from stator_node.engine.cluster_client import heard_zones
+from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG, NOT_FOUND
 from stator_node.engine.cluster_client.node_report import NodeReport
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_view import FIRST_REPORTS_SECONDS, PartitionView
+from stator_node.engine.cluster_client.partition_view import PartitionView
 from stator_node.engine.cluster_client.problem_notes import NOTE, ProblemNotes, of_running
 from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, long_form, of_pod
 from stator_node.engine.cluster_client.reports import (
@@ -44,6 +42,8 @@ from stator_node.problems import Problems
 POLL_SECONDS: Final = 0.25
 NEWS_SECONDS: Final = 2 * POLL_SECONDS  # until every gateway that reaches a pod has its news
 REPORT_SECONDS_MAX: Final = 1.0
+# Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
+FIRST_REPORTS_SECONDS: Final = 3.0
 MANY_NODES: Final = 10  # with more, first reports that arrive close together are combined once
 WHOLE_REPORT_SECONDS: Final = 0.1  # the timeout of a first report, for each pod of the pool
 REPORTS_PER_SECOND = 40  # from a pool without news to one reader; larger pools are long-polled
@@ -58,7 +58,7 @@ MARK: Final = "mark"
 UNREACHED: Final = "unreached"
 LOG_ROUND: Final = "log_round"
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
-NOT_INFORMED: Final = "The storage pods that may know of it have not been heard yet: try again."
+NOT_AGREED: Final = "The storage pods and the control store differ on this table: try again."
 
 
 def hold_seconds(nodes: int) -> float:
@@ -81,8 +81,7 @@ class ClusterView(PartitionView):
         self.supervisor_host: str | None = None  # of that supervisor
         self.old_reads = 0  # eventual reads that a replica served though it may be out of date
         self.on_log_round: Callable[[NodeView], None] | None = None  # called after a new one
-        self._unlisted: set[str] = set()  # silent nodes that the latest list of members lacks
-        self._left: set[str] = set()  # nodes that are gone, though a list of members may name them
+        self._first_heard_at: float | None = None
         links.hello.excluded.listen(self.leave)
 
     def join(self, node_id: str, zone: str, address: Address) -> None:
@@ -117,10 +116,8 @@ class ClusterView(PartitionView):
         """Forget a pod that is gone for good."""
         node = self.nodes.pop(node_id, None)
         if node is not None:
-            self._left.add(node_id)
             for partition_id in tuple(node.replicas):
                 self._drop(node, partition_id)
-            self._combined_at.pop(node_id, None)
             self.links.disconnect(node_id)
             self.links.hello.marks.forget(node_id)
 
@@ -148,37 +145,32 @@ class ClusterView(PartitionView):
             if found is not None and found.arn != name:
                 found = None
         if found is None or not found.is_served:
-            self.check_informed()
-            if not self.hears_enough_pods():  # The table may have been created meanwhile.
-                raise ServiceUnavailable(NOT_INFORMED)
-            raise ResourceNotFoundException("Requested resource not found")
+            raise self._not_served(name)
         return found
+
+    def _not_served(self, name: str) -> DynamoDBError:
+        if self.catalog is None:
+            return ServiceUnavailable(NO_CATALOG)
+        record = self.catalog.tables.get(name.rpartition("/")[2])
+        if record is not None and record.is_served and name in (record.name, record.arn):
+            return ServiceUnavailable(NOT_AGREED)
+        return ResourceNotFoundException(NOT_FOUND)
 
     def hears_every_pod(self) -> bool:
         """Return whether some pod is known, and every known one has reported lately."""
         return len(self.nodes) > 0 and len(self.fresh()) == len(self.nodes)
 
-    def hears_enough_pods(self) -> bool:
-        """Return whether the pods that have answered their latest poll know every table."""
-        return self.know_every_table({it.node_id for it in self.fresh() if not it.has_missed_poll})
+    def check_catalog(self) -> None:
+        """Raise ServiceUnavailable while `tables` may lack any table, however old."""
+        if self.catalog is None:
+            raise ServiceUnavailable(NO_CATALOG)
 
-    def know_every_table(self, heard: set[str]) -> bool:
-        left = self._left.union(self.links.hello.excluded) - self.nodes.keys()
-        return heard_zones.know_every_table(self.nodes, heard, self._unlisted | left)
-
-    def all_tables(self) -> dict[str, Table]:
-        """Return the tables by name. Raises ServiceUnavailable while some may be missing."""
-        self.check_informed()
-        return self.tables
-
-    def check_informed(self) -> None:
-        """Raise ServiceUnavailable while there may be a partition that no pod has reported."""
-        if not self._is_informed():
-            raise ServiceUnavailable(NOT_INFORMED)
-
-    def _is_informed(self) -> bool:
-        late_before = self._clock.monotonic() - FIRST_REPORTS_SECONDS
-        return heard_zones.have_reported(self.nodes, self._combined_at, late_before)
+    def has_first_reports(self) -> bool:
+        """Return whether the start is over: every known pod has reported, or the rest are late."""
+        if self._first_heard_at is None:
+            return False
+        is_late = self._clock.monotonic() - self._first_heard_at > FIRST_REPORTS_SECONDS
+        return is_late or all(node.has_reported for node in self.nodes.values())
 
     async def first_reports(self, waits: Callable[[], bool]) -> None:
         """Poll while `waits` is true, until all known pods have reported or the rest are late."""
@@ -189,7 +181,7 @@ class ClusterView(PartitionView):
             if self.fresh():
                 heard_since = now if heard_since is None else heard_since
                 late = now - heard_since > FIRST_REPORTS_SECONDS
-                if late or (len(self.fresh()) == len(self.nodes) and self._is_informed()):
+                if late or self.hears_every_pod():
                     return
             await asyncio.sleep(LOOK_SECONDS)
 
@@ -199,7 +191,7 @@ class ClusterView(PartitionView):
         In a large pool they hold their answers until they have news.
         """
         while True:
-            if self._is_informed():
+            if self.has_first_reports():
                 self.long_poll(hold_seconds(len(self.nodes)), with_figures=False)
             else:
                 await self.poll()
@@ -213,29 +205,28 @@ class ClusterView(PartitionView):
 
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once and combine the reports; with `eagerly`, after each answer."""
-        ask = partial(self._ask_in_poll, [], self._is_informed(), eagerly)
+        ask = partial(self._ask_in_poll, [], not self.has_first_reports(), eagerly)
         await asyncio.gather(*map(ask, tuple(self.nodes.values())))
         self._combine()
 
-    async def poll_node(self, node: NodeView, *, with_members: bool) -> None:
+    async def poll_node(self, node: NodeView) -> None:
         """Take a report that the pod makes after this call, unless it misses the poll."""
         while True:
             book = node.book
-            answer = await self._request(node, {"members": with_members}, with_figures=False)
+            answer = await self._request(node, {}, with_figures=False)
             if self._take_answer(node, book, answer) or node.has_missed_poll or node.book == book:
                 break
         self._combine()
 
     async def _ask_in_poll(
-        self, answered: list[NodeView], is_informed: bool, eagerly: bool, node: NodeView
+        self, answered: list[NodeView], is_starting: bool, eagerly: bool, node: NodeView
     ) -> None:
-        # The members show whether a silent pod has since been removed.
-        book, more = node.book, {} if is_informed else {"members": True}
+        book, more = node.book, {"members": True} if is_starting else {}
         self._take_answer(node, book, await self._request(node, more, with_figures=True))
         answered.append(node)
-        if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
+        if is_starting and not eagerly and len(self.nodes) > MANY_NODES:
             await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
-        if (eagerly or not is_informed) and answered[-1] is node:
+        if (eagerly or is_starting) and answered[-1] is node:
             self._combine()
 
     async def ask(
@@ -294,18 +285,17 @@ class ClusterView(PartitionView):
 
     def _take(self, node: NodeView, answer: Members) -> None:
         """Apply a report in its long form, which lists a node's changed replicas or all of them."""
-        is_first, node.heard_at = node.heard_at is None, self._clock.monotonic()
+        node.heard_at = self._clock.monotonic()
+        if self._first_heard_at is None:
+            self._first_heard_at = node.heard_at
         before, node.received = node.report, of_pod(answer)
         report = node.report = records.from_json(NodeReport, node.received)
         node.pod = report.pod
         node.members = answer.get("members", node.members)
-        if answer.get("members"):
-            self._unlisted = self.nodes.keys() - node.members.keys()
-        self._unlisted.discard(node.node_id)
         if report.supervisors.epoch >= self.epoch:
             self.epoch = report.supervisors.epoch
             self.supervisor_host = report.supervisors.host or self.supervisor_host
-        self._take_replicas(node, answer, is_first=is_first)
+        self._take_replicas(node, answer)
         for node_id in set(before.unreached).difference(report.unreached):
             self.links.note_sign_of_life(node_id)
         self.links.raise_format_level(report.stored_format_level)

@@ -231,7 +231,10 @@ class LocalStreams:
     def check_whole(self, stream: Stream) -> None:
         """Do nothing, since all shards of a table are in this process."""
 
-    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
+    def check_no_stream(self, arn: str, horizon: int) -> None:
+        """Do nothing, for the same reason."""
+
+    def check_no_shard(self, stream: Stream, shard_id: str, now_milliseconds: int) -> None:
         """Do nothing, for the same reason."""
 
     def read(

@@ -49,7 +49,7 @@ def named_by(operation: str, body: Body, known: Mapping[str, Table]) -> Named:
     names = {each.rpartition("/")[2] for each in sent if isinstance(each, str)}
     tables = [known[name] for name in names if name in known]
     indexes = [index for table in tables for index in table.indexes]
-    wanted = body.get("IndexName") or _index_of_statement(body.get("Statement"))
+    wanted = body.get("IndexName") or index_of_statement(body.get("Statement"))
     return Named(
         [table.name for table in tables],
         next((index.name for index in indexes if index.name == wanted), ""),
@@ -57,12 +57,20 @@ def named_by(operation: str, body: Body, known: Mapping[str, Table]) -> Named:
     )
 
 
-def _index_of_statement(text: object) -> str:
+def index_of_statement(text: object) -> str:
+    """Return the index that a statement reads, or ""."""
     if not isinstance(text, str):
         return ""
+    return _index_in(text) if len(text) > SHORT_STATEMENT_CHARACTERS else _index_in_short(text)
+
+
+def _index_in(text: str) -> str:
     table = _TABLE_OF_STATEMENT.match(text, 0, STATEMENT_CHARACTERS_MAX)
     index = table and _INDEX_OF_STATEMENT.match(text, table.end(), STATEMENT_CHARACTERS_MAX)
     return index[1] if index else ""
+
+
+_index_in_short = lru_cache(STATEMENTS_KEPT)(_index_in)
 
 
 def stream_of(body: Body) -> tuple[str, str]:

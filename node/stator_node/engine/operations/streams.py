@@ -60,8 +60,11 @@ class StreamSource(Protocol):
     def check_whole(self, stream: Stream) -> None:
         """Raise ServiceUnavailable if some of the stream's shards may not be known here."""
 
-    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
-        """Raise ServiceUnavailable if an unknown shard (or with None, stream) may exist."""
+    def check_no_stream(self, arn: str, horizon: int) -> None:
+        """Raise ServiceUnavailable if a stream that is not known here may exist."""
+
+    def check_no_shard(self, stream: Stream, shard_id: str, now_milliseconds: int) -> None:
+        """Raise ServiceUnavailable if a shard that is not known here may exist."""
 
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
@@ -194,7 +197,7 @@ class StreamOperations:
         for each in self._source.streams(self._horizon(), arn.rpartition("/stream/")[0]):
             if each.arn == arn:
                 return each
-        self._source.check_absent(None, self._milliseconds())
+        self._source.check_no_stream(arn, self._horizon())
         raise stream.not_found(arn)
 
     def _shard(self, found: Stream, shard_id: str) -> Shard:
@@ -203,7 +206,7 @@ class StreamOperations:
             return found.shard(shard_id)
         except ResourceNotFoundException:
             self._source.check_whole(found)
-            self._source.check_absent(shard_id, self._milliseconds())
+            self._source.check_no_shard(found, shard_id, self._milliseconds())
             raise
 
     def _horizon(self) -> int:

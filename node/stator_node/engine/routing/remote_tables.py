@@ -1,28 +1,24 @@
 """Forwards a gateway's table operations to the supervisor, which `transport/seeds.py` finds.
 
 Each operation is one request to `supervisor/requests.py`. While the supervisor is unavailable,
-reads are answered from the storage pods' reports, and changes wait a few seconds for it.
-Invariants: a change with an unknown outcome is not sent again; only the supervisor says that a
-table does not exist, since the pods may not have reported it yet.
+the gateway answers reads itself (`own_reads.py`), and changes wait a few seconds for it.
+Invariant: a change with an unknown outcome is not sent again.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
 from typing import Any
 
 import orjson
 
-from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
-from stator_core.model.tables.revisions import may_be_shown
-from stator_core.requests.tables import describe_table
+from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.services import IAM
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.routing.change_queue import ChangeQueue
-from stator_node.engine.tables.describing import READS, TableReading
+from stator_node.engine.tables.describing import READS
 from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
@@ -30,7 +26,7 @@ from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks
 
 REQUEST_SECONDS_MAX = 8.0
-READ_SECONDS_MAX = 2.0  # after that, a read is answered from the pods' reports
+READ_SECONDS_MAX = 2.0  # after that, the gateway answers a read itself
 # Enough to find a listening supervisor: one round of `seeds.py` and a link's longest pause.
 COMING_SECONDS_MAX = 4.0
 AGAIN_SECONDS = 0.1
@@ -47,10 +43,10 @@ class RemoteTables:
         self,
         links: Links,
         look: Callable[[], Awaitable[None]],
-        reading: TableReading,
+        own_read: Callable[[str, dict[str, Any], Caller], Awaitable[bytes | None]],
         epoch: Callable[[], int] = lambda: 0,
     ) -> None:
-        """`look` refreshes this gateway's view, and `reading` answers reads from that view.
+        """`look` refreshes this gateway's view, and `own_read` is `OwnReads.answer`.
 
         `epoch` gives the latest epoch that the pods know. A supervisor of an earlier one is not
         asked.
@@ -59,7 +55,7 @@ class RemoteTables:
         self._epoch = 0  # of `_supervisor`
         self._links = links
         self._look = look
-        self._reading, self._reads = reading, reading.operations()
+        self._own_read = own_read
         self._supervisor: str | None = None
         self._tasks = Tasks()
         self._queue = ChangeQueue()
@@ -100,9 +96,8 @@ class RemoteTables:
             answer = await self._asked(name, body, caller)
             is_late = loop.time() >= deadline + 2 * self._links.grace_seconds
             if answer.status in AWAY_STATUSES and name in READS:
-                with suppress(ResourceNotFoundException):  # Maybe no pod has reported it yet.
-                    if reported := await self._read_from_reports(name, body, caller):
-                        return reported
+                if (own := await self._own_read(name, body, caller)) is not None:
+                    return own
             elif answer.status is not Status.UNAVAILABLE:
                 break
             if is_late:
@@ -117,16 +112,6 @@ class RemoteTables:
             # A client that sees ACTIVE writes at once: this gateway must know the table by then.
             await self._look()
         return answer.body
-
-    async def _read_from_reports(
-        self, name: str, body: dict[str, Any], caller: Caller
-    ) -> bytes | None:
-        """Return None if only the table's record can tell its status."""
-        if name == "DescribeTable":
-            await self._look()  # A gateway gets the counts of items only when it asks for them.
-            if not may_be_shown(self._reading.table(describe_table.parse(body).table_name)):
-                return None
-        return self._reads[name](body, caller)
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """Send one request to the current supervisor. The answer is UNAVAILABLE without one."""

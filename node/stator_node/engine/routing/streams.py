@@ -13,8 +13,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from typing import Protocol
 
+from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.model.feeds import stream, stream_shards
@@ -22,15 +22,17 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.former import has_had_arn
 from stator_core.model.tables.revisions import newest
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
+from stator_node.engine.cluster_client.catalog_copy import KnownTables
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import FeedView, cover_all_hashes
-from stator_node.engine.cluster_client.view import NOT_INFORMED, ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.storage_errors import DAMAGED
 from stator_node.engine.feeds.feed_reading import ChangesPage, read_answer, read_changes_body
 from stator_node.pending import Pending, then
@@ -38,15 +40,8 @@ from stator_node.pending import Pending, then
 logger = logging.getLogger(__name__)
 
 SHARDS_UNKNOWN = "Some partitions of the table have not been heard of yet: try again."
-# A poll may end without the leader's report, and followers apply a split or a roll after it.
+# A leader that was replaced may claim the lead for a moment, and lack its successor's shards.
 NEW_SHARD_MILLISECONDS = 10_000
-
-
-class KnownTables(Protocol):
-    """The tables by name: those on record, or those that a gateway has heard of."""
-
-    tables: dict[str, Table]
-    deleted: dict[int, Table]
 
 
 class ClusterStreams:
@@ -61,8 +56,9 @@ class ClusterStreams:
         self._catalog = catalog
 
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
-        """Yield all streams. Raises ServiceUnavailable while pods have yet to report."""
-        self._view.check_informed()
+        """Yield the known streams. Raises ServiceUnavailable for all, without a catalog."""
+        if table_arn is None:
+            self._view.check_catalog()
         feeds: dict[int, list[FeedView]] = {}
         for feed in self._view.feeds.values():
             if feed.shards and (table_arn is None or has_had_arn(feed.table, table_arn)):
@@ -106,20 +102,34 @@ class ClusterStreams:
         early. The feeds' own ranges are checked, since a redirect updates the map but no shards.
         """
         self._check_known(stream.table)
-        heard = (
-            feed.descriptor.range
-            for feed in self._view.feeds.values()
-            if feed.table.identifier == stream.table.identifier
-        )
-        if stream.shards and not cover_all_hashes(sorted(heard, key=lambda held: held.start)):
+        feeds = self._view.feeds_of(stream.table.identifier)
+        heard = sorted(feed.descriptor.range for feed in feeds)
+        has_partitions = stream.shards or (not heard and stream.table.is_served)
+        if has_partitions and not cover_all_hashes(heard):
             raise ServiceUnavailable(SHARDS_UNKNOWN)
 
-    def check_absent(self, shard_id: str | None, now_milliseconds: int) -> None:
-        """Raise ServiceUnavailable if another gateway may know what this one does not."""
-        if not self._view.hears_enough_pods():
-            raise ServiceUnavailable(NOT_INFORMED)
+    def check_no_stream(self, arn: str, horizon: int) -> None:
+        """Raise ServiceUnavailable if the catalog has a table that may have this stream.
+
+        A record names only its latest stream. Partitions that have had a stream's label know more.
+        """
+        self._view.check_catalog()
+        table_arn, _, label = arn.rpartition("/stream/")
+        for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):
+            if has_had_arn(table, table_arn) and _may_have_stream(table, label, horizon):
+                feeds = self._view.feeds_of(table.identifier)
+                told = (it for it in feeds if (it.table.latest_stream_label or "") >= label)
+                if any(gaps_between(sorted(feed.descriptor.range for feed in told))):
+                    raise ServiceUnavailable(SHARDS_UNKNOWN)
+
+    def check_no_shard(self, stream: Stream, shard_id: str, now_milliseconds: int) -> None:
+        """Raise ServiceUnavailable unless all leaders have just reported, and had time for it."""
+        leaders, nodes = self._view.leaders_of(stream.table.identifier), self._view.nodes
+        polled = (it.descriptor.range for it in leaders if not nodes[it.node_id].has_missed_poll)
+        if any(gaps_between(sorted(polled))):
+            raise ServiceUnavailable(SHARDS_UNKNOWN)
         with suppress(ValueError):  # No gateway has shown an id of another form.
-            age = now_milliseconds - stream_shards.created_milliseconds(shard_id or "")
+            age = now_milliseconds - stream_shards.created_milliseconds(shard_id)
             if abs(age) < NEW_SHARD_MILLISECONDS:
                 raise ServiceUnavailable(SHARDS_UNKNOWN)
 
@@ -175,6 +185,15 @@ class ClusterStreams:
         partitions = self._view.partitions_of(feed.descriptor.table_identifier, 0, HASH_SPACE)
         heard = all(each.partition_id in self._view.feeds for each in partitions)
         return heard and cover_all_hashes(each.range for each in partitions)
+
+
+def _may_have_stream(table: Table, label: str, horizon: int) -> bool:
+    """Labels are times. An earlier one than the table's creation was of another of its name."""
+    is_trimmed = table.deletion is not None and table.deletion.time * 1000 < milliseconds_of(
+        horizon
+    )
+    latest = table.latest_stream_label or ""
+    return not is_trimmed and (label == latest or stream_label(table.created) <= label < latest)
 
 
 def _as_fed(table: Table, feeds: list[FeedView]) -> Table:

@@ -47,11 +47,8 @@ class DeletedTables:
 
     def round(self, gone: Container[int], now: float) -> None:
         """`gone` has the tables and indexes of which no partition is left. Raises StorageFailed."""
-        catalog, view = self._catalog, self._view
+        catalog = self._catalog
         for identifier, table in tuple(catalog.deleted.items()):
-            is_unheard = identifier not in view.deleted and not view.leaders_of(identifier)
-            if table.status == DELETED and is_unheard and view.replicas_of(identifier):
-                view.learn_access([table])
             if removed := [it.name for it in table.global_indexes if it.identifier in gone]:
                 for name in removed:
                     table = without_index(table, name)
@@ -90,7 +87,7 @@ def is_half_created(view: ClusterView, table: Table) -> bool:
 
     Its deletion ends the creation of partitions, so it could never be undeleted.
     """
-    if not table.is_being_filled or not view.hears_enough_pods():
+    if not table.is_being_filled or not view.hears_every_pod():
         return False
     replicas = (each for it in identifiers_of(table) for each in view.replicas_of(it))
     return _lacks_partitions(view, table) and all(each.table.is_being_filled for each in replicas)

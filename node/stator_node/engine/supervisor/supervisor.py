@@ -123,7 +123,7 @@ class Supervisor:
         """Load the record. Raises log_format.LogDamaged."""
         self.leadership = leadership
         self._store = store = leadership.store
-        self._catalog = catalog
+        self._catalog = view.catalog = catalog
         self._view = view
         self._clock = clock
         self._configuration = configuration

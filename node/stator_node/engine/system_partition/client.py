@@ -37,6 +37,16 @@ class Page:
     next: str | None
 
 
+@dataclass(frozen=True, slots=True)
+class CatalogPage:
+    """With `is_whole`, a page of all the catalog's records. Else all changed ones; None is gone."""
+
+    version: str
+    records: dict[bytes, bytes | None]
+    next: str | None
+    is_whole: bool
+
+
 class LeaseState(NamedTuple):
     head: Head
     is_free: bool
@@ -96,6 +106,16 @@ class SystemClient:
             for _, key, value in found
         }
         return Page(head, by_name, members["next"])
+
+    async def catalog(self, known: str | None, start: str = "") -> CatalogPage:
+        """Read the catalog's changes since the version `known`. Raises item_format.Damaged."""
+        asked = {"known": known, "start": start}
+        head, members, found = await self._ask(OperationCode.SYSTEM_CATALOG, asked)
+        by_name = {
+            records.name_of(key): None if value is None else item_format.payload_of(key, value)
+            for _, key, value in found
+        }
+        return CatalogPage(head.catalog_version, by_name, members["next"], members["is_whole"])
 
     async def _ask(
         self,

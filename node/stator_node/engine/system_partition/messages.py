@@ -7,6 +7,8 @@
     SYSTEM_CLAIM   {"supervisor", "after", "epoch", "at_once"}  -> {"head"}
     SYSTEM_WRITE   {"epoch", "revision"}, writes                -> {"head"}
     SYSTEM_READ    {"section", "start", "known", "by"}          -> {"head", "next"}, records
+    SYSTEM_CATALOG {"known", "start"}                           -> {"head", "next", "is_whole"},
+                                                                   records
 
 Each may be sent twice. The head that comes back says whether it was done.
 """

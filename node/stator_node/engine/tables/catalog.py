@@ -16,6 +16,7 @@ from typing import Protocol
 
 import orjson
 
+from stator_core.engine.system_partition import catalog_changes
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.feeds.deleted_tables import names_with_policies
 from stator_core.model.formats import item_format
@@ -27,10 +28,10 @@ from stator_node.engine.commit.storage_errors import inaccessible
 from stator_node.engine.tables.missing_keys import MissingKeys
 from stator_node.interfaces import ItemStore, Operation
 
-TABLE_PREFIX = b"table/"
-DELETED_PREFIX = b"deleted/"
+TABLE_PREFIX = catalog_changes.NAMED_PREFIX
+DELETED_PREFIX = catalog_changes.DELETED_PREFIX
 IDENTIFIERS_KEY = b"identifiers"
-REVISIONS_KEY = b"revisions"
+REVISIONS_KEY = catalog_changes.REVISIONS_NAME
 FIRST_IDENTIFIER = 1
 
 # Data operations serve a table in these states (AWS: TableStatus).
@@ -82,7 +83,6 @@ class Catalog:
         self._serving: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.unconfirmed: frozenset[str] = frozenset()  # Only a gateway's view has any.
-        self.unconfirmed_since_start = self.unconfirmed
         for _, descriptor in read_descriptors(store):
             if not isinstance(descriptor, Table):
                 raise descriptor
@@ -122,7 +122,7 @@ class Catalog:
             self.check_key(found)
         return found
 
-    def check_informed(self) -> None:
+    def check_catalog(self) -> None:
         """Do nothing: unlike a gateway's view, a catalog knows all its tables."""
 
     def lacks_key(self, descriptor: Table) -> bool:

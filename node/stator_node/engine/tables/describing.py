@@ -1,8 +1,7 @@
 """The read-only table operations: descriptions, lists, tags, settings and limits.
 
-The tables come from the catalog (`lifecycle.py`) or, while the supervisor is unavailable, from the
-storage pods' reports (`remote_tables.py`). Both use this code, so a table is described alike either
-way.
+The tables come from the catalog (`lifecycle.py`) or, while the supervisor is unavailable, from what
+a gateway knows (`own_reads.py`). Both use this code, so a table is described alike either way.
 """
 
 from __future__ import annotations

@@ -179,5 +179,5 @@ def _authorization(
     own = Caller("stator", settings.account, settings.region)
     guards = GuardRequests(role.known, role.control.operation(GUARD), own)
     role.run(guards.run)
-    asking = role.turned_away, look_up, role.refresh_access
+    asking = role.turned_away, look_up, role.read_catalog is not None
     return Authorizer(inner, GatewayParts(*parts, *asking, guard=guards.note))

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 
+from stator_core.errors import ServiceUnavailable
+from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
-from stator_node.engine.routing.leaderless_tables import learn_stored_access
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.system_partition.client import SystemClient
 from stator_node.features.access.accounts.account_cache import AccountCache
@@ -28,7 +31,7 @@ def fetched_account(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
         raise CannotStart(str(error)) from None
     client = SystemClient(calls)
     replicas = ReplicaAccount(client, pool_key, settings.account)
-    learn = partial(learn_stored_access, client)
+    learn = partial(_learn_policies, role, calls.view)
     fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas, learn)
     role.operations = fetching.following(role.operations)
     if role.control.seeks_supervisor:
@@ -38,3 +41,15 @@ def fetched_account(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
         fetching.do_without()
     role.add_metrics(directory.families)
     return directory
+
+
+async def _learn_policies(role: GatewayRole, view: ClusterView) -> None:
+    """Try to read the catalog: a partition that has just got a leader may lack a policy.
+
+    Raises ServiceUnavailable until the first reports show where the catalog is.
+    """
+    if view.catalog is None and role.read_catalog is not None:
+        if not view.has_first_reports():
+            raise ServiceUnavailable(NO_CATALOG)
+        with suppress(ServiceUnavailable):
+            await role.read_catalog()

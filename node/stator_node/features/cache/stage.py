@@ -90,7 +90,7 @@ class LeaderCalls(PartitionCalls):
 
     def __init__(self, calls: PartitionCalls) -> None:
         super().__init__(calls.view, calls.clock, calls.chance, calls.look)
-        self.make = calls.make
+        self.make, self.read_catalog = calls.make, calls.read_catalog
 
     def send(
         self,

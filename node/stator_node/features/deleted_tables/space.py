@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.engine.placement.types import Unplaced
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
-from stator_core.errors import ServiceUnavailable
 from stator_core.features.deleted_tables.bounds import Kept
 from stator_core.features.deleted_tables.disks import Disk
 from stator_core.model.tables.description import NOTHING_COUNTED
@@ -80,9 +79,7 @@ class ClusterSpace:
         return Kept(table, None if any(gaps_between(counted)) else sizes.total(), by_node)
 
     def confirms(self, table: Table) -> bool:
-        try:
-            self._view.check_informed()
-        except ServiceUnavailable:
+        if not self._view.has_first_reports():
             return False
         replicas = self._view.replicas_of(table.identifier)
         return all(each.table.undeletions <= table.undeletions for each in replicas)

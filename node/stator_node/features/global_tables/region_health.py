@@ -23,7 +23,7 @@ from dataclasses import replace
 from typing import Final
 
 from stator_core.engine.partitions.map import PartitionMap
-from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables import region_health as rules
 from stator_core.features.global_tables.region_health import Backlog, Fault, Reason, Verdict
 from stator_core.json_types import Members
@@ -239,11 +239,7 @@ def faults_of_process(problems: Problems, _tables: list[Table]) -> Iterator[Faul
 
 def faults_of_cluster(view: ClusterView, tables: list[Table]) -> Iterator[Fault]:
     heard = {it.node_id: rules.of_disk(each.cause for each in it.problems) for it in view.fresh()}
-    try:
-        view.check_informed()
-    except ServiceUnavailable:
-        heard = {}
-    if not heard:
+    if not heard or not (tables or view.catalog):  # Then it cannot tell which replicas it has.
         yield Fault(Reason.STORAGE_UNREACHABLE, "this gateway")
         return
     for table in tables:

@@ -50,6 +50,15 @@ def test_the_next_write_counts_and_says_when_the_account_changed():
     assert LED.written(2, 8, of_account=True) == Head(2, "a", 8, 8)
 
 
+def test_the_catalogs_version_names_its_last_write_with_the_epoch_and_is_stored():
+    written = LED.written(2, 8, of_account=False, of_catalog=True)
+    later = head.read(written.written(2, 9, of_account=True).stored())
+    rewound = LED.claimed("b", after=2, epoch=3).written(3, 8, of_account=False, of_catalog=True)
+
+    assert written.catalog_version == later.catalog_version == "2.8"
+    assert rewound.catalog_version == "3.8"
+
+
 def test_a_lease_lasts_from_its_renewal_or_until_its_release():
     lease = Lease()
     lease.renew(1, 100.0)

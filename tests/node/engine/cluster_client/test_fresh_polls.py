@@ -1,9 +1,8 @@
-"""Polls on demand are shared and paced, begin after the call, and wait for no silent zone."""
+"""Polls on demand are shared and paced, begin after the call, and wait for no silent pod."""
 
 import asyncio
 
 from stator_node.engine.cluster_client.fresh_polls import REPORTS_PER_SECOND_MAX, FreshPolls
-from stator_node.engine.transport.links import Address
 from stator_node.pending import Pending
 from support.engine.scripted_links import (
     NODES,
@@ -47,14 +46,16 @@ async def test_a_poll_that_has_begun_is_not_shared():
 
 
 @in_virtual_time
-async def test_a_silent_zone_delays_nobody():
+async def test_a_pod_that_is_known_to_be_silent_delays_nobody():
     view = await polled_view()
-    view.links.answer = lambda it: None if it.node_id == "n1" else result({"partitions": []})
+    view.links.answer = lambda it: None if it.node_id == "n1" else result({"partitions": HELD})
+    polls = FreshPolls(view)
+    await polls.next()
 
-    async with asyncio.timeout(0.01):
-        await FreshPolls(view).next()
+    async with asyncio.timeout(0.1):
+        await polls.next()
 
-    assert view.hears_enough_pods()
+    assert "Music" in view.tables
 
 
 @in_virtual_time
@@ -72,24 +73,3 @@ async def test_an_answer_that_an_older_report_has_overtaken_is_asked_for_again()
     await polled
 
     assert "Music" in view.tables
-
-
-@in_virtual_time
-async def test_silent_pods_of_two_zones_leave_a_doubt_until_the_pool_has_given_them_up():
-    view = await polled_view()
-    for zone in ("z1", "z2"):
-        view.join(f"old-{zone}", zone, Address("127.0.0.1", 9))
-    members = view.members()
-
-    def answer(asked):
-        listed = {"members": dict(members)} if not asked.body or asked.members["members"] else {}
-        report = result({"partitions": [], "book": ["b", 1], **listed})
-        return report if asked.node_id in NODES else None
-
-    polls, view.links.answer = FreshPolls(view), answer
-    await polls.next()
-    assert not view.hears_enough_pods()
-
-    del members["old-z1"]
-    await polls.next()
-    assert view.hears_enough_pods()

@@ -7,7 +7,8 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import ResourcePolicy
-from stator_node.engine.cluster_client.view import FIRST_REPORTS_SECONDS, ClusterView
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
 from support.deleted_tables.kept_tables import kept, undeleted
@@ -81,27 +82,24 @@ def test_a_table_is_confirmed_by_a_majority_that_follows_a_leader_and_stays_so()
     assert not gateway.view.unconfirmed
 
 
-def test_only_a_table_in_a_nodes_first_report_is_unconfirmed_since_the_start():
-    started, running = Gateway(), Gateway()
-    running.hears(n1=[])
-    for each in (started, running):
-        each.hears(n1=[held(OPEN, 1)])
-
-    assert started.view.unconfirmed == running.view.unconfirmed == {"Music"}
-    assert started.view.unconfirmed_since_start == {"Music"}
-    assert not running.view.unconfirmed_since_start
-    started.hears(n1=[held(OPEN, 1, leader="n3")], n2=[held(OPEN, 1, leader="n3")])
-    assert not started.view.unconfirmed_since_start
-
-
-def test_a_leader_alone_confirms_it_once_it_would_have_stepped_down():
+def test_a_leader_alone_confirms_nothing_but_the_catalog_confirms_all():
     gateway = Gateway()
     gateway.hears(n1=[held(OPEN, 1, leads=True)])
     assert gateway.view.unconfirmed == {"Music"}
 
-    gateway.clock.advance(FIRST_REPORTS_SECONDS + 0.1)
-    gateway.hears(n1=[held(OPEN, 1, leads=True)])
+    gateway.view.learn_catalog(CatalogCopy([SHUT], SHUT.revision))
+    assert gateway.hears(n1=[held(OPEN, 1, leads=True)]) == SHUT
     assert not gateway.view.unconfirmed
+
+
+def test_a_replica_of_a_table_that_the_catalog_has_dropped_gives_no_name():
+    gateway = Gateway()
+    gateway.hears(n1=[held(SHUT, 1)])
+
+    gateway.view.learn_catalog(CatalogCopy([], SHUT.revision - 1))
+    assert gateway.view.tables == {"Music": SHUT}
+    gateway.view.learn_catalog(CatalogCopy([], SHUT.revision))
+    assert not gateway.view.tables
 
 
 def test_a_recovered_replica_lifts_no_deny_before_it_is_confirmed():
@@ -134,11 +132,11 @@ def test_an_undeleted_table_has_its_name_though_a_later_table_had_it_meanwhile()
 
 
 @pytest.mark.parametrize("recorded, names", [(kept(OPEN), []), (undeleted(OPEN), ["Back"])])
-def test_the_supervisors_word_takes_the_name_of_a_table_without_a_leader(recorded, names):
+def test_the_catalog_takes_the_name_of_a_table_without_a_leader(recorded, names):
     gateway = Gateway()
     gateway.hears(n1=[held(OPEN, 1)])
 
-    gateway.view.learn_access([recorded])
+    gateway.view.learn_catalog(CatalogCopy([recorded], recorded.revision))
 
     assert [*gateway.view.tables] == names
     # A quorum recovery may lose both the deletion and its record.
@@ -150,7 +148,7 @@ def test_a_record_is_taken_whole_and_serves_as_it_does_at_the_partitions():
     gateway, record = Gateway(), SHUT.changed(status="CREATING", deletion_protection=True)
     gateway.hears(n1=[held(OPEN, 1)])
 
-    gateway.view.learn_access([record])
+    gateway.view.learn_catalog(CatalogCopy([record], record.revision))
 
     assert gateway.view.serving("Music") == in_force(record)
 

@@ -16,18 +16,22 @@ from stator_core.errors import (
     ConditionalCheckFailedException,
     DynamoDBError,
     InternalServerError,
+    ResourceNotFoundException,
     ServiceUnavailable,
 )
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.services import ServiceError
-from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import (
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy
+from stator_node.engine.cluster_client.hedges import (
     HEDGE_LOOK_SECONDS,
     HEDGE_SECONDS,
     HEDGES_SAVED_MAX,
+    Hedges,
+)
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import (
     REQUEST_SECONDS_MAX,
     TOTAL_SECONDS_MAX,
-    Hedges,
     PartitionCalls,
     Scattered,
     refusal,
@@ -36,7 +40,7 @@ from stator_node.engine.cluster_client.partition_call import (
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.engine.transport.links import Address, Answer
-from stator_node.pending import Pending
+from stator_node.pending import Pending, as_pending
 from support.engine.scripted_links import (
     NODES,
     OK,
@@ -473,5 +477,65 @@ def test_any_other_answer_that_was_not_begun_is_retried(body: bytes) -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(Answer(Status.UNAVAILABLE, body), OK)
         assert await gateway.put() == OK.body
+
+    at_gateway(main)
+
+
+def with_catalog(gateway, records):
+    """A read of the catalog finds these records, or fails if they are None."""
+
+    def read():
+        if records is None:
+            failed = Pending()
+            failed.fail(ServiceUnavailable("no catalog"))
+            return failed
+        gateway.view.learn_catalog(CatalogCopy(records, 9))
+        return as_pending(None)
+
+    gateway.partition_calls.read_catalog = read
+
+
+DENIED = Answer(Status.REFUSED, refusal(ResourceNotFoundException("no table here")))
+AFTER_A_DELETION = [
+    ([], ResourceNotFoundException),
+    ([music(9)], ServiceUnavailable),
+    (None, ServiceUnavailable),
+]
+
+
+@pytest.mark.parametrize("has_replicas", [True, False])
+@pytest.mark.parametrize("records, error", AFTER_A_DELETION)
+def test_the_catalog_answers_for_a_table_that_its_partitions_lack(records, error, has_replicas):
+    async def main(gateway):
+        with_catalog(gateway, records)
+        gateway.say(DENIED if has_replicas else UNAVAILABLE)
+        put = gateway.put()
+        if not has_replicas:
+            gateway.links.answer = reports({each: [] for each in NODES})
+            await gateway.view.poll()
+        with pytest.raises(error):
+            await asyncio.wait_for(put, 1.0)
+
+    at_gateway(main)
+
+
+def test_a_partition_that_denies_a_table_of_the_catalog_is_asked_again():
+    async def main(gateway):
+        with_catalog(gateway, [TABLE])
+        gateway.say(DENIED, Answer(Status.RESULT, b"{}"))
+        assert await gateway.put() == b"{}"
+
+    at_gateway(main)
+
+
+def test_a_call_that_has_found_no_partition_does_not_deny_its_names_next_table():
+    async def main(gateway):
+        gateway.view.learn_catalog(CatalogCopy([TABLE], 0))
+        gateway.links.answer = reports({each: [] for each in NODES})
+        await gateway.view.poll()
+        with_catalog(gateway, [music(9)])
+
+        with pytest.raises(ServiceUnavailable, match="replaced"):
+            await gateway.put()
 
     at_gateway(main)

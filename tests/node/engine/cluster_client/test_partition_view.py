@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy
 from stator_node.engine.cluster_client.partition_view import (
     REPORT_AGE_SECONDS_MAX,
 )
@@ -175,31 +176,13 @@ def test_a_partition_counts_once_with_no_leader_with_two_and_with_one_that_has_j
     assert shown(says(0, None, leads=True, term=3), says(8, 80, term=3)) == (8, 80)
 
 
-def test_a_table_whose_only_leader_is_frozen_for_a_merge_counts_as_leaderless(seen):
-    table = music()
-    frozen = replica(table, partition(table), leads=True) | {"frozen_for": [7, 1]}
-
-    assert seen.receive(n1=[frozen], n2=[], n3=[]).leaderless_tables() == [table]
-
-
-def test_a_frozen_leader_does_not_hide_that_the_other_leader_has_just_died(seen):
-    table = music()
-    left, right = partition(table, 1, 0, HALF), partition(table, 2, HALF)
-    frozen = replica(table, left, leads=True) | {"frozen_for": [7, 1]}
-    view = seen.receive(n1=[frozen], n2=[replica(table, right, leads=True)], n3=[])
-    assert view.leaderless_tables() == []
-
-    view.links.is_up = lambda node_id: node_id != "n2"
-
-    assert view.leaderless_tables() == [table]
-
-
 def test_recorded_tags_hold_at_once_and_a_late_answer_does_not_undo_them(seen):
     table = music()
     view = seen.receive(n1=[replica(table, partition(table))], n2=[], n3=[])
 
     for revision in (2, 1):
-        view.learn_access([table.changed(tags=(("at", str(revision)),), revision=revision)])
+        record = table.changed(tags=(("at", str(revision)),), revision=revision)
+        view.learn_catalog(CatalogCopy([record], revision))
 
     assert view.serving("Music").tags == (("at", "2"),)
 

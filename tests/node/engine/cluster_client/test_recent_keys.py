@@ -8,7 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster_client.partition_call import LEADER_HEDGE_SECONDS, PartitionCalls
+from stator_node.engine.cluster_client.hedges import LEADER_HEDGE_SECONDS
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.recent_keys import (
     BEHIND_SECONDS,
     PARTITIONS_MIN,
@@ -161,6 +162,7 @@ async def test_a_gateway_reads_its_own_write_unless_it_is_strict(is_strict):
     async with led_from_other_zones() as cluster:
         settings, features = SimpleNamespace(strict=is_strict), SimpleNamespace(all=())
         role = SimpleNamespace(settings=settings, operations={}, add_metrics=lambda _: None)
+        role.read_catalog = None
         calls = PartitionCalls(cluster.view, cluster.clock, float)
         cluster.router = cluster_router(features, calls, cluster.view, cluster.clock, role)
         await cluster.execute("PutItem", **put(1))

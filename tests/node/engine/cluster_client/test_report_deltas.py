@@ -106,7 +106,7 @@ def test_the_next_report_makes_up_for_lost_ones_and_for_figures_that_were_not_as
                 watcher.is_losing = True
                 await watcher.view.poll()
                 watcher.is_losing = False
-                await watcher.view.poll_node(watcher.node, with_members=False)
+                await watcher.view.poll_node(watcher.node)
                 assert watcher.node.replicas[1].leads == pod.partitions[1].raft.leads
 
                 newcomer = Watcher(cluster, pod)
@@ -148,7 +148,7 @@ def test_a_pod_describes_itself_seldom_for_gateways_but_its_mark_and_problems_ar
             for mark in range(12):
                 reported[MARK] = lambda mark=mark: mark
                 pod.node.host.problems.set(Cause.FILE_DAMAGED, str(mark))
-                await gateway.view.poll_node(gateway.node, with_members=False)
+                await gateway.view.poll_node(gateway.node)
                 assert gateway.node.report.mark == mark
                 assert [each.detail for each in gateway.node.problems] == [str(mark)]
                 await asyncio.sleep(0.25)

@@ -11,11 +11,10 @@ import pytest
 
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster_client.partition_view import (
-    FIRST_REPORTS_SECONDS,
-    REPORT_AGE_SECONDS_MAX,
-)
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy
+from stator_node.engine.cluster_client.partition_view import REPORT_AGE_SECONDS_MAX
 from stator_node.engine.cluster_client.view import (
+    FIRST_REPORTS_SECONDS,
     POLL_SECONDS,
     REPORT_SECONDS_MAX,
     ClusterView,
@@ -24,6 +23,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
+from support.deleted_tables.kept_tables import kept
 from support.engine.scripted_links import (
     NODES,
     LoopClock,
@@ -68,33 +68,26 @@ def test_tables_partitions_and_leaders_follow_from_reports_alone(seen: Seen) -> 
 def test_a_table_of_another_name_or_account_is_not_found(seen: Seen, name: str) -> None:
     table = music()
     view = seen.receive(n1=[replica(table, partition(table), leads=True)], n2=[])
+    view.learn_catalog(CatalogCopy([table], 0))
 
     with pytest.raises(ResourceNotFoundException):
         view.serving(name)
 
 
-def test_a_table_is_not_denied_before_those_that_would_know_it_were_heard(seen: Seen) -> None:
-    """A gateway that was started again said so of every table, until its links were up."""
-    seen.links.answer = lambda _: Answer(Status.UNAVAILABLE, b"")
-    run(seen.view.poll())
+def test_only_the_catalog_denies_a_table_whatever_the_pods_report(seen: Seen) -> None:
+    table = music()
+    view = seen.receive(n1=[], n2=[], n3=[])
     with pytest.raises(ServiceUnavailable):
-        seen.view.serving("Music")
-    with pytest.raises(ServiceUnavailable):
-        seen.view.all_tables()
+        view.serving("Music")
 
-    # One pod of a zone of two knows only some of the partitions.
-    seen.view.join("n4", "z1", Address("127.0.0.1", 4))
-    with pytest.raises(ServiceUnavailable):
-        seen.receive(n1=[]).serving("Music")
-
-    # One zone may have been away when the table was made.
-    with pytest.raises(ServiceUnavailable):
-        seen.receive(n2=[]).serving("Music")
-
-    view = seen.receive(n3=[])
-    assert view.all_tables() == {}
+    view.learn_catalog(CatalogCopy([], 0))
     with pytest.raises(ResourceNotFoundException):
-        seen.receive(n2=[], n3=[]).serving("Music")
+        view.serving("Music")
+
+    # The name may have its next table by now.
+    view.learn_catalog(CatalogCopy([table], 0))
+    with pytest.raises(ServiceUnavailable):
+        seen.receive(n1=[replica(kept(table), partition(table))]).serving("Music")
 
 
 def test_what_was_heard_is_known_while_the_poll_waits_for_a_late_pod() -> None:
@@ -110,33 +103,9 @@ def test_what_was_heard_is_known_while_the_poll_waits_for_a_late_pod() -> None:
         await asyncio.sleep(0.5)
         assert not polling.done()
         assert view.serving("Music") == table
-        assert view.all_tables() == {"Music": table}
         polling.cancel()
 
     run(main())
-
-
-def test_pods_that_were_not_met_yet_are_waited_for(seen: Seen) -> None:
-    view = seen.view
-    view.leave("n2")
-    view.leave("n3")
-
-    def is_informed(**zones: str) -> bool:
-        members = {node_id: {"zone": zone} for node_id, zone in zones.items()}
-        seen.links.answer = lambda _: result({"partitions": [], "members": members})
-        run(view.poll())
-        try:
-            view.check_informed()
-        except ServiceUnavailable:
-            return False
-        return True
-
-    assert not is_informed()  # A new volume.
-    assert not is_informed(n1="z1", n2="z2", n3="z3")
-    seen.clock.advance(FIRST_REPORTS_SECONDS + 1)
-    assert not is_informed()
-    assert not is_informed(n1="z1", n2="z2", n3="z3", n4="z1")
-    assert is_informed(n1="z1", n2="z2", n3="z3")  # The other zones stay silent.
 
 
 def test_the_first_reports_are_of_everybody_but_who_is_silent() -> None:
@@ -172,6 +141,7 @@ def test_who_waits_for_reports_can_stop_waiting(seen: Seen) -> None:
 def test_a_table_serves_once_it_was_active(seen: Seen, status: str, found: bool) -> None:
     table = replace(music(), status=status)
     view = seen.receive(n1=[replica(table, partition(table), leads=True)], n2=[])
+    view.learn_catalog(CatalogCopy([], -1))
 
     if found:
         assert view.serving("Music") == table
@@ -328,28 +298,6 @@ def test_a_gateway_that_hears_no_pod_does_not_say_that_a_table_is_missing(seen):
     assert view.serving("Music") == table
     with pytest.raises(ServiceUnavailable):
         view.serving("CreatedMeanwhile")
-
-
-def test_a_gateway_that_was_cut_off_waits_for_more_pods_before_a_table_is_missing(seen):
-    seen.receive(n1=[], n2=[], n3=[])
-    seen.clock.advance(REPORT_AGE_SECONDS_MAX + 1)
-    seen.receive()
-
-    with pytest.raises(ServiceUnavailable):
-        seen.receive(n1=[]).serving("CreatedMeanwhile")
-    with pytest.raises(ResourceNotFoundException):
-        seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
-
-
-def test_a_short_network_partition_also_keeps_a_gateway_from_denying_a_table(seen):
-    seen.receive(n1=[], n2=[], n3=[])
-
-    with pytest.raises(ServiceUnavailable):
-        seen.receive().serving("CreatedMeanwhile")
-    with pytest.raises(ServiceUnavailable):
-        seen.receive(n1=[]).serving("CreatedMeanwhile")
-    with pytest.raises(ResourceNotFoundException):
-        seen.receive(n1=[], n2=[], n3=[]).serving("NeverCreated")
 
 
 def test_a_gateway_of_thirty_pods_makes_up_for_a_lost_report_within_two_seconds():

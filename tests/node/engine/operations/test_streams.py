@@ -41,8 +41,10 @@ class Source:
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterable[Stream]:
         return [self.found]
 
-    def check_absent(self, *_) -> None:
+    def check_no_stream(self, *_) -> None:
         """It knows all that exists."""
+
+    check_no_shard = check_no_stream
 
     def check_whole(self, stream: Stream) -> None:
         if not self.is_whole:

@@ -15,19 +15,15 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_core.model.tables.description import NOTHING_COUNTED, TableStatistics
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.routing.remote_tables import RemoteTables
-from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer
-from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support import virtual_time
 from support.one_node import CALLER, Node
-from support.table_bodies import active, create_body
 
 SUPERVISOR = Hello("c", "supervisor-1", "gateway", "")
 ADDRESS = Address("127.0.0.1", 1)
@@ -63,10 +59,13 @@ class AnsweringLinks:
         return pending
 
 
-def told(*names: str) -> TableReading:
-    """What the pods have said: that there are these tables."""
-    tables = {name: active(create_body(TableName=name)) for name in names}
-    return TableReading(lambda: tables, lambda _: NOTHING_COUNTED, ManualClock(), CALLER.account)
+def told(*names: str):
+    """Return `own_read` for a gateway that can answer only for these tables."""
+
+    async def own_read(operation, body, _caller):
+        return operation.encode() if body["TableName"] in names else None
+
+    return own_read
 
 
 def ask(
@@ -74,7 +73,7 @@ def ask(
 ) -> tuple[bytes, int]:
     """The answer, and how often the gateway looked at the pods before it was given.
 
-    `tables`: those that the pods have said there are.
+    `tables`: those for which the gateway can answer itself.
     """
     looks = 0
 
@@ -178,16 +177,14 @@ def test_a_supervisor_of_an_earlier_epoch_is_not_asked() -> None:
 
 
 @pytest.mark.parametrize("status", [Status.UNAVAILABLE, Status.UNKNOWN])
-def test_while_the_supervisor_is_away_tables_are_described_as_the_pods_say(status: Status) -> None:
+def test_while_the_supervisor_is_away_the_gateway_answers_reads(status: Status) -> None:
     links = AnsweringLinks(Answer(status, b""))
 
-    described = orjson.loads(ask(links, "DescribeTable", "Music")[0])["Table"]
-    assert (described["TableName"], described["TableStatus"]) == ("Music", "ACTIVE")
-    listed = orjson.loads(ask(links, "ListTables", "Films", "Music", joined=False)[0])
-    assert listed == {"TableNames": ["Films", "Music"]}
+    assert ask(links, "DescribeTable", "Music")[0] == b"DescribeTable"
+    assert ask(links, "ListTables", "Music", joined=False)[0] == b"ListTables"
 
 
-def test_of_a_table_that_no_pod_speaks_of_it_is_not_said_that_there_is_none() -> None:
+def test_a_read_that_the_gateway_cannot_answer_either_gets_503() -> None:
     with pytest.raises(ServiceUnavailable, match="supervisor is unavailable"):
         ask(AnsweringLinks(Answer(Status.UNAVAILABLE, b"")), "DescribeTable", "Films")
 
@@ -212,44 +209,3 @@ def test_a_change_whose_outcome_nobody_knows_is_not_sent_again() -> None:
     with pytest.raises(InternalServerError):
         ask(links, "DeleteTable")
     assert len(links.asked) == 1
-
-
-@pytest.mark.parametrize("changes", [{"is_provisional": True}, {"status": "CREATING"}])
-def test_a_copy_that_its_record_may_contradict_is_not_shown(changes):
-    async def main():
-        tables = {"Music": active(create_body(TableName="Music")).changed(**changes)}
-        reading = TableReading(lambda: tables, lambda _: NOTHING_COUNTED, ManualClock(), "")
-        remote = RemoteTables(AnsweringLinks(), lambda: asyncio.sleep(0), reading)
-        await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
-
-    with pytest.raises(ServiceUnavailable):
-        virtual_time.run(main())
-
-
-def test_a_supervisor_that_is_found_in_time_describes_a_new_table():
-    away = [Answer(Status.UNAVAILABLE, b"")] * 3
-    links = AnsweringLinks(*away, Answer(Status.RESULT, b"CREATING"))
-    table = active(create_body(TableName="Music")).changed(is_provisional=True)
-
-    async def main():
-        clock = ManualClock(table.created)
-        reading = TableReading(lambda: {"Music": table}, lambda _: NOTHING_COUNTED, clock, "")
-        remote = RemoteTables(links, lambda: asyncio.sleep(0), reading)
-        remote.joined(SUPERVISOR, ADDRESS)
-        return await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
-
-    assert virtual_time.run(main()) == b"CREATING"
-
-
-def test_without_a_supervisor_the_counts_are_fetched_for_each_description():
-    tables, counts = {"Music": active(create_body(TableName="Music"))}, [NOTHING_COUNTED]
-
-    async def look():
-        counts.append(TableStatistics(7, 70, {}))
-
-    async def main():
-        reading = TableReading(lambda: tables, lambda _: counts[-1], ManualClock(), "")
-        remote = RemoteTables(AnsweringLinks(), look, reading)
-        return await remote.answer("DescribeTable", {"TableName": "Music"}, CALLER)
-
-    assert orjson.loads(virtual_time.run(main()))["Table"]["ItemCount"] == 7

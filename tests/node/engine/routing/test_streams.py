@@ -261,13 +261,18 @@ def test_a_gateway_that_has_not_heard_of_a_partition_shows_no_shards() -> None:
             arn = await streaming(cluster)
             await split(cluster, 1, 2)
             await cluster.until(lambda: {1, 2} <= cluster.view.feeds.keys())
-            heard = cluster.view.feeds
+            await cluster.active()
+            cluster.supervising.cancel()
+            for node in cluster.view.nodes.values():
+                cluster.view._drop(node, 1)
+            cluster.view._combine()
 
-            cluster.view.feeds = {2: heard[2]}
             with pytest.raises(ServiceUnavailable):
                 await cluster.execute("DescribeStream", StreamArn=arn)
 
-            cluster.view.feeds = heard
+            for node in cluster.view.nodes.values():
+                node.book = None
+            await cluster.view.poll()
             described = await cluster.execute("DescribeStream", StreamArn=arn)
             assert len(described["StreamDescription"]["Shards"]) == 3
 

@@ -1,5 +1,6 @@
-"""A gateway that has missed something new serves it, and denies only what a fresh poll lacks."""
+"""A gateway that has missed something new serves it, and denies only what the catalog lacks."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -12,13 +13,14 @@ from stator_core.errors import (
 )
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream import ShardIterator
-from stator_node.engine.cluster_client.fresh_polls import FreshPolls
+from stator_node.engine.cluster_client.catalog_copy import CatalogCopy
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.routing.unknown_tables import UnknownTables
 from stator_node.interfaces import Caller
 from stator_node.pending import answer_to
-from support.deleted_tables.kept_tables import kept
+from stator_node.roles.gateway import ignore_refusal
+from support.deleted_tables.kept_tables import DELETION, kept
 from support.engine.scripted_links import (
     NODES,
     LoopClock,
@@ -44,34 +46,52 @@ REQUESTS = {
 }
 
 
-async def ask(view, operation, body, region="us-east-1"):
+async def ask(view, operation, body, region="us-east-1", *, records=None, reads=None):
+    """The catalog has `records`, or does not answer if they are None. `reads` counts its reads."""
+
+    async def read_catalog():
+        if reads is not None:
+            reads.append(operation)
+        if records is None:
+            raise ServiceUnavailable("away")
+        view.learn_catalog(CatalogCopy(records, 0))
+
     inner = SimpleNamespace(operations=(), execute=lambda *_: view.serving("Music").name.encode())
-    stage = UnknownTables(view, FreshPolls(view).next, frozenset({"eu-west-1"}), inner)
+    stage = UnknownTables(view, read_catalog, frozenset({"eu-west-1"}), ignore_refusal, inner)
     return await answer_to(stage.execute(operation, body, Caller("key", "1" * 12, region)))
 
 
 @pytest.mark.parametrize("operation", REQUESTS)
 @in_virtual_time
-async def test_a_table_that_is_newer_than_the_last_poll_is_served_and_costs_one_poll(operation):
-    view = await polled_view()
-    view.links.answer = CREATED
+async def test_a_table_that_only_the_catalog_has_shown_is_served_and_costs_one_read(operation):
+    view, reads = await polled_view(), []
 
     for _ in range(2):
-        assert await ask(view, operation, REQUESTS[operation]) == b"Music"
-    assert len(view.links.asked) == len(NODES)
+        served = await ask(view, operation, REQUESTS[operation], records=[TABLE], reads=reads)
+        assert served == b"Music"
+    assert len(reads) == 1
 
 
+@pytest.mark.parametrize("operation", REQUESTS)
 @pytest.mark.parametrize(
-    "answering, error",
-    [(0, ServiceUnavailable), (1, ServiceUnavailable), (2, ResourceNotFoundException)],
+    "records, error", [(None, ServiceUnavailable), ([], ResourceNotFoundException)]
 )
 @in_virtual_time
-async def test_a_denial_needs_two_zones_even_right_after_a_good_poll(answering, error):
+async def test_a_denial_needs_a_read_even_right_after_a_good_one(operation, records, error):
     view = await polled_view()
-    view.links.answer = reports({each: [] for each in NODES[:answering]})
+    view.learn_catalog(CatalogCopy([], 0))
 
     with pytest.raises(error):
-        await ask(view, "GetItem", REQUESTS["GetItem"])
+        await ask(view, operation, REQUESTS[operation], records=records)
+
+
+@pytest.mark.parametrize("operation", REQUESTS)
+@in_virtual_time
+async def test_a_known_table_is_served_at_once_without_the_catalog(operation):
+    view, reads = await view_of(CREATED), []
+
+    assert await ask(view, operation, REQUESTS[operation], reads=reads) == b"Music"
+    assert reads == view.links.asked == []
 
 
 @pytest.mark.parametrize(
@@ -86,8 +106,9 @@ async def test_a_denial_needs_two_zones_even_right_after_a_good_poll(answering, 
     ],
 )
 @in_virtual_time
-async def test_forwarded_invalid_and_control_requests_cause_no_poll(asked):
+async def test_forwarded_invalid_and_control_requests_cause_no_read(asked):
     view = await polled_view()
+    view.learn_catalog(CatalogCopy([], 0))
 
     with pytest.raises(ResourceNotFoundException):
         await ask(view, *asked)
@@ -115,18 +136,20 @@ async def view_of(answer):
     return view
 
 
-@pytest.mark.parametrize("operation", ["Query", "Scan", "SearchVectors"])
+@pytest.mark.parametrize("operation", ["Query", "Scan", "SearchVectors", "ExecuteStatement"])
 @in_virtual_time
-async def test_an_index_that_is_newer_than_the_last_poll_costs_one_poll(operation):
+async def test_an_index_that_is_newer_than_the_last_poll_costs_one_read(operation):
     index = {"IndexName": "New", "KeySchema": keys("pk"), "Projection": {"ProjectionType": "ALL"}}
     schema = {"KeySchema": keys("pk"), "AttributeDefinitions": attributes(pk="S")}
     view = await view_of(holding(music(**schema)))
-    indexed = music(**schema, GlobalSecondaryIndexes=[index])
-    view.links.answer = holding(indexed, description_epoch=2)
+    indexed, reads = music(**schema, GlobalSecondaryIndexes=[index]).changed(revision=1), []
+    body = {"TableName": "Music", "IndexName": "New"}
+    if operation == "ExecuteStatement":
+        body = {"Statement": 'SELECT * FROM "Music"."New"'}
 
     for _ in range(2):
-        await ask(view, operation, {"TableName": "Music", "IndexName": "New"})
-    assert view.tables["Music"].index("New") and len(view.links.asked) == len(NODES)
+        await ask(view, operation, body, records=[indexed], reads=reads)
+    assert view.tables["Music"].index("New") and len(reads) == 1
 
 
 def rolled_shard(age_seconds, *, is_dated=True):
@@ -167,27 +190,35 @@ def read_stream(view, operation, body):
     [("GetRecords", TrimmedDataAccessException), ("GetShardIterator", ResourceNotFoundException)],
 )
 @in_virtual_time
-async def test_a_shard_is_denied_only_by_two_zones_that_had_time_for_it(
-    operation, denial, is_dated
-):
-    for age, zones, error in (
-        (60, 2, denial),
-        (60, 1, ServiceUnavailable),
-        (1, 3, ServiceUnavailable),
+async def test_a_shard_is_denied_only_by_leaders_that_had_time_for_it(operation, denial, is_dated):
+    for age, leads, error in (
+        (60, True, denial),
+        (60, False, ServiceUnavailable),
+        (1, True, ServiceUnavailable),
     ):
         before, _, requests = rolled_shard(age, is_dated=is_dated)
         view = await view_of(holding(TABLE, before))
-        view.links.answer = holding(TABLE, before, NODES[:zones])
+        view.links.answer = holding(TABLE, before, NODES[:1], leads=leads)
         await view.poll()
 
         with pytest.raises(error):
             read_stream(view, operation, requests[operation])
 
 
-@pytest.mark.parametrize("zones, error", [(1, ServiceUnavailable), (2, ResourceNotFoundException)])
+@pytest.mark.parametrize(
+    "records, error",
+    [
+        (None, ServiceUnavailable),
+        ([kept(TABLE)], ServiceUnavailable),
+        ([], ResourceNotFoundException),
+    ],
+)
 @in_virtual_time
-async def test_a_stream_is_denied_only_by_two_zones(zones, error):
-    view = await view_of(reports({each: [] for each in NODES[:zones]}))
+async def test_a_stream_is_denied_only_by_the_catalog(records, error):
+    view = await polled_view()
+    if records is not None:
+        now = replace(DELETION, time=LoopClock().now())
+        view.learn_catalog(CatalogCopy([each.changed(deletion=now) for each in records], 9))
 
     with pytest.raises(error):
         read_stream(view, "DescribeStream", REQUESTS["DescribeStream"])
@@ -198,6 +229,7 @@ async def test_a_stream_is_denied_only_by_two_zones(zones, error):
 async def test_the_stream_of_a_deleted_table_is_read_without_a_poll(operation):
     _, shards, requests = rolled_shard(0)
     view = await view_of(holding(kept(TABLE), shards))
+    view.learn_catalog(CatalogCopy([kept(TABLE)], 9))
 
     with pytest.raises(ResourceNotFoundException):  # The stand-in behind the stage wants the table.
         await ask(view, operation, (requests | REQUESTS)[operation])

@@ -8,8 +8,8 @@ procedure for a disaster, excuses nothing by itself: it names each of its faults
 import re
 from math import inf
 
-from simulation.product.client import UNHEARD
 from simulation.promise import PromiseBroken
+from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG
 
 RETURN_SECONDS = 10.0  # after a fault, until its victims have started, reconnected and caught up
 ELECTION_SECONDS = 2.0
@@ -48,7 +48,6 @@ KEY_FAILS = "The KMS of the table's key fails"
 DOCUMENTED = {
     "is being loaded into memory": ("vectors/search.md", 0.0),
     "strongly consistent table are being deleted": ("reference/errors.md", 0.0),
-    "has this table or index any more": ("reference/errors.md", 0.0),
     "archive is still being read": ("reference/failures.md", 4.0),
 }
 UNCONFIRMED = "since the server or supervisor started"
@@ -68,7 +67,7 @@ def requests_are_served(run):
 
 def is_excused(request, faults, strong, *, has_witnesses=False):
     """`strong` has the names of the strong tables, each with when clients began to use it."""
-    if _is_documented(request, strong) or _may_not_know_every_table(request, faults):
+    if _is_documented(request, strong):
         return True
     needs_regions = bool(request.tables & strong.keys() or NAMES_A_REGION.search(request.text))
     present, lost = [], []
@@ -102,19 +101,12 @@ def _is_documented(request, strong):
     )
 
 
-def _may_not_know_every_table(request, faults):
-    """A lost node stays a silent member. With two such zones, no unknown table is denied."""
-    lost = [it for name, it in faults if name in LOSING_A_NODE and it.began <= request.ended]
-    zones = {it.zone for each in lost for it in each.victims if _is_needed(it, request)}
-    return request.status == 503 and UNHEARD in request.text and len(zones) > 1
-
-
 def _explains(name, fault, request, victims, needs_regions):
     """Judge a fault that is not within one zone. `victims` are those that the request needs."""
     status, text, seconds_after = request.status, request.text, RETURN_SECONDS
     match name:
         case "start" if request.gateway in victims:
-            fits, seconds_after = "does not listen" in text or UNHEARD in text, 0.0
+            fits, seconds_after = "does not listen" in text or NO_CATALOG in text, 0.0
         case "start":
             fits, seconds_after = victims and "cannot be reached" in text, RECONNECT_SECONDS
         case "new leader":

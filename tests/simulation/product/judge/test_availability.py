@@ -12,6 +12,7 @@ from simulation.product.judge.availability import DOCUMENTED, KEY_FAILS, UNCONFI
 from simulation.product.ledger import Fault
 from simulation.product.plan import KINDS, Plan, Step
 from simulation.product.run import simulate
+from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG
 
 
 @dataclass(eq=False)
@@ -54,13 +55,8 @@ CASES = {
     ),
     "a gateway that listens but is not ready": (
         [fault("start", HERE.gateway, began=0, ended=1)],
-        request(0.9, 503, text="have not been heard yet"),
-        request(1.1, 503, text="have not been heard yet"),
-    ),
-    "nodes of two zones are lost": (
-        [fault("lose_disk", B, ended=20), fault("lose_node", C, began=60, ended=60)],
-        request(90, 503, text="have not been heard yet"),
-        request(50, 503, text="have not been heard yet"),
+        request(0.9, 503, text=NO_CATALOG),
+        request(1.1, 503, text=NO_CATALOG),
     ),
     "another Region's start": (
         [fault("start", THERE.gateway, began=0, ended=0.5)],

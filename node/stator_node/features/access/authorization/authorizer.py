@@ -60,7 +60,7 @@ class Authorizer:
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
         principal, known = caller.principal, self._known
-        if principal is None and not known.with_policies and not known.unconfirmed_since_start:
+        if principal is None and not known.with_policies and not known.unconfirmed:
             if operation not in self._always_evaluated or (
                 operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
             ):

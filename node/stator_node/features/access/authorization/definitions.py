@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Container
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -49,6 +49,6 @@ class GatewayParts:
     readers: Callable[[], Readers]
     turned_away: TurnedAway = ignore_refusal
     look_up: LookUp | None = None
-    refresh_access: Callable[[list[Table]], Awaitable[None]] | None = None
+    may_lag: bool = False  # `known` is a view, and not the catalog
     kept_max: int = 8_192  # fast paths, and as many plans
     guard: Callable[[Table], None] | None = None  # `guarded_tables.py`

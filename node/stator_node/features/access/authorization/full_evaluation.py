@@ -101,7 +101,7 @@ class FullEvaluation:
         self._readers = parts.readers()
         self._turned_away = parts.turned_away
         self._look_up = parts.look_up
-        self._refresh_access = parts.refresh_access
+        self._may_lag = parts.may_lag
         self._tasks = Tasks()
         self._evaluator = evaluator.Evaluator(parts.kept_max, parts.guard)
         self._shapes = Shapes()
@@ -117,7 +117,7 @@ class FullEvaluation:
         Raises KeyError for a table in doubt, for dead letters, and for an index that is missing or
         ignored.
         """
-        if self._is_in_doubt(table, who) or table.name.endswith(dead_letters.SUFFIX):
+        if table.name in self._known.unconfirmed or table.name.endswith(dead_letters.SUFFIX):
             raise KeyError(table.name)
         read = table if index is None else table.index(index)
         if read is None or (index is not None and operation not in ("Query", "Scan")):
@@ -152,7 +152,7 @@ class FullEvaluation:
         # Only a table or a stream has a policy that can bind an administrator.
         asked = dict.fromkeys(it.lookup for it in needs)
         lookups = [it for it in asked if it and (caller.principal or it.kind in WITH_POLICIES)]
-        in_doubt = self._in_doubt(needs, caller, table_lookup)
+        in_doubt = self._in_doubt(needs, table_lookup)
         if in_doubt or lookups or self._unheard(operation, body, caller, needs):
             return self._tasks.start(
                 self._after(in_doubt, lookups, operation, body, caller, table_lookup, needs)
@@ -221,21 +221,12 @@ class FullEvaluation:
             return simulations.simulate(operation, body, account)
         return explain_access.answer(body, account, table_lookup, self._readers, setting)
 
-    def _is_in_doubt(self, table: Table, who: Principal | None) -> bool:
-        """Return whether this gateway may have missed a change of the table's policy or tags.
-
-        Only a resource policy binds administrators, so they are served where none can have been
-        missed. That is so for a table that was made while this gateway ran.
-        """
-        known = self._known
-        is_bound = who or table.policies
-        return table.name in (known.unconfirmed if is_bound else known.unconfirmed_since_start)
-
-    def _in_doubt(self, needs: list[Permission], caller: Caller, of: TableLookup) -> list[str]:
-        if not self._known.unconfirmed or of.is_remote:
+    def _in_doubt(self, needs: list[Permission], of: TableLookup) -> list[str]:
+        """Return the tables of which this gateway may have missed a policy or a tag."""
+        unconfirmed = self._known.unconfirmed
+        if not unconfirmed or of.is_remote:
             return []
-        tables = (need.table for need in needs if need.table is not None)
-        return [*{it.name: None for it in tables if self._is_in_doubt(it, caller.principal)}]
+        return sorted(unconfirmed & {need.table.name for need in needs if need.table is not None})
 
     def _unheard(
         self, operation: str, body: Body, caller: Caller, needs: list[Permission]
@@ -244,7 +235,7 @@ class FullEvaluation:
 
         The supervisor has a new or undeleted table before any partition reports it.
         """
-        if self._refresh_access is None or caller.principal is None:
+        if not self._may_lag or caller.principal is None:
             return []
         names = {it.missing_table: None for it in needs if it.missing_table and it.is_known}
         return [*names] if names and not tables_of(operation, body) else []
@@ -264,28 +255,6 @@ class FullEvaluation:
                 need.found_owner = table.owner or POOL
         return found != []
 
-    async def _confirm(self, name: str, needs: list[Permission], caller: Caller) -> None:
-        """Give the needs of a table the catalog's policy and tags. Raises ServiceUnavailable."""
-        own = [need for need in needs if need.table is not None and need.table.name == name]
-        found: Found = None
-        if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
-            with suppress(DynamoDBError):
-                found = await self._recorded(name, caller)
-        if found == [] and caller.principal is None and not any(need.policy for need in own):
-            return  # The table was deleted, and an administrator may make another of its name.
-        if not isinstance(found, list) or not found:
-            raise ServiceUnavailable(UNCONFIRMED.format(name))
-        for need in own:
-            need.tags, need.policy = found[0].tags, found[0].policy
-            need.found_owner = found[0].owner or POOL
-
-    async def _recorded(self, name: str, caller: Caller) -> Found:
-        """Look a table up. The view must learn as much, or it would go back when the doubt ends."""
-        (found,) = await self._found([Lookup("", TABLE, name)], caller)
-        if self._refresh_access and (table := self._known.tables.get(name)):
-            await self._refresh_access([table])
-        return found
-
     async def _after(
         self,
         in_doubt: list[str],
@@ -296,15 +265,12 @@ class FullEvaluation:
         table_lookup: TableLookup,
         needs: list[Permission],
     ) -> bytes:
-        deadline = asyncio.get_running_loop().time() + CONFIRM_SECONDS
-        try:
-            for name in in_doubt:
-                await self._confirm(name, needs, caller)
-        except ServiceUnavailable as error:
-            if await self._are_confirmed_by(deadline, in_doubt):
+        if in_doubt:
+            if await self._are_confirmed_soon(in_doubt):
                 return await answer_to(self.execute(operation, body, caller))
-            self._turned_away(operation, body, error, caller)
-            raise
+            unconfirmed = ServiceUnavailable(UNCONFIRMED.format(in_doubt[0]))
+            self._turned_away(operation, body, unconfirmed, caller)
+            raise unconfirmed
         with self._counting(operation, body, caller):
             unheard = self._unheard(operation, body, caller, needs)
             absent = [name for name in unheard if not await self._look_for(name, needs, caller)]
@@ -349,8 +315,9 @@ class FullEvaluation:
                 each["LastError"] = WITHOUT_ANSWER
         return orjson.dumps(answer)
 
-    async def _are_confirmed_by(self, deadline: float, names: list[str]) -> bool:
-        """Wait until the replicas themselves have ended the doubt, as they do after a start."""
+    async def _are_confirmed_soon(self, names: list[str]) -> bool:
+        """Wait until the catalog or the replicas have ended the doubt, as they do after a start."""
+        deadline = asyncio.get_running_loop().time() + CONFIRM_SECONDS
         while not self._known.unconfirmed.isdisjoint(names):
             if asyncio.get_running_loop().time() >= deadline:
                 return False
@@ -511,7 +478,7 @@ class FullEvaluation:
     def _table(self, name: str) -> Table | None:
         table = self._known.tables.get(name)
         if table is None:
-            self._known.check_informed()
+            self._known.check_catalog()
         return table and as_authorized(table)
 
     def _replica(self, region: str, name: str) -> Table | None:

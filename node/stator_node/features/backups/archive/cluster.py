@@ -55,8 +55,8 @@ class ClusterPartitions:
         return max((each.report.archive or "" for each in self._view.nodes.values()), default="")
 
     def check_able(self) -> None:
-        self._view.check_informed()
-        if any(node.report.archive is None for node in self._view.fresh()):
+        nodes = self._view.fresh()
+        if not nodes or any(node.report.archive is None for node in nodes):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     async def close(self, table: Table) -> None:

@@ -163,7 +163,7 @@ class Methods:
         return self._answered(call, client, answer, keeps)
 
     def answer(
-        self, request: Request, data: bytes, client: Client, *, has_polled: bool = False
+        self, request: Request, data: bytes, client: Client, *, has_read: bool = False
     ) -> Answer:
         """Answer any request. `data` is the request's bytes."""
         if (own := _OWN.get(request.method)) is not None:
@@ -173,13 +173,13 @@ class Methods:
         try:
             call = self._translated(request, client, lookup)
         except HistoryMissing as missing:
-            again = partial(self.answer, request, data, client, has_polled=has_polled)
+            again = partial(self.answer, request, data, client, has_read=has_read)
             return self._tasks.start(self._after_history(missing, client, again, asks=False))
         except DynamoDBError as error:
             # Another node may have told the client the keys of a table that this one has missed.
             is_unknown = isinstance(error, ResourceNotFoundException | ServiceUnavailable)
-            if is_unknown and not has_polled and (poll := self._role.refresh_tables):
-                return after(poll(), partial(self.answer, request, data, client, has_polled=True))
+            if is_unknown and not has_read and (read := self._role.read_catalog):
+                return after(read(), partial(self.answer, request, data, client, has_read=True))
             self._role.turned_away(request.method.name, {}, error, client.caller)
             raise
         if lookup.is_missing:
@@ -341,7 +341,7 @@ class Methods:
             except HistoryMissing as missing:
                 return self._tasks.start(self._after_history(missing, client, write, asks=True))
 
-        name, refresh = cbor.utf8(table), self._role.refresh_tables
+        name, refresh = cbor.utf8(table), self._role.read_catalog
         if refresh is None or name in self._role.known.tables:
             return write()
         return after(refresh(), write)

@@ -41,14 +41,14 @@ class ClusterReplication:
         self.region_logs = RegionLogClient(self._send)
         runs = RunReceiver(ClusterFileSink(partition_calls), served)
         self.arrivals = BatchReceiver(
-            partition_calls.view.all_tables, self._deliver, self.region_logs.receive, runs
+            lambda: partition_calls.view.tables, self._deliver, self.region_logs.receive, runs
         )
         self._partition_calls = partition_calls
         self._view = partition_calls.view
 
     def check_able(self) -> None:
-        self._view.check_informed()
-        if not all(node.report.replication for node in self._view.fresh()):
+        nodes = self._view.fresh()
+        if not nodes or not all(node.report.replication for node in nodes):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     def node_count(self) -> int:

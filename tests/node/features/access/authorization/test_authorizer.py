@@ -324,13 +324,9 @@ def unconfirmed_front(supervisor: Any, **table: Any) -> Front:
             raise ServiceUnavailable("away")
         return ResourceLookup({supervisor.name: supervisor}, REGION, {}, None).look_up(body, caller)
 
-    async def refresh_access(tables: Any) -> None:
-        front.refreshed += [each.name for each in tables]
-
     front = Front(**table)
-    front.refreshed = []
-    front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset({"Music"})
-    parts = replace(front.parts, look_up=look_up, refresh_access=refresh_access)
+    front.catalog.unconfirmed = frozenset({"Music"})
+    parts = replace(front.parts, look_up=look_up, may_lag=True)
     front.guard = authorizer.Authorizer(Served(), parts)
     return front
 
@@ -348,14 +344,12 @@ def outcome_of_get(front: Front, who: Any, a_second_later: Any = lambda: None) -
 
 
 def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
-    ann, shut = user(ACCOUNT, allow()), MUSIC.changed(policies=of_table(deny(Principal="*")))
+    """The replica may also have missed the table's first policy, which binds administrators."""
     loose = {"policies": of_table(allow(Principal="*"))}
 
-    assert outcome_of_get(unconfirmed_front(None), ann) == "ServiceUnavailable"
-    assert outcome_of_get(unconfirmed_front(shut), ann) == "AccessDeniedException"
-    assert outcome_of_get(unconfirmed_front(MUSIC), ann) == "served"
+    assert outcome_of_get(unconfirmed_front(None), user(ACCOUNT, allow())) == "ServiceUnavailable"
     assert outcome_of_get(unconfirmed_front(None, **loose), None) == "ServiceUnavailable"
-    assert outcome_of_get(unconfirmed_front(shut, **loose), None) == "AccessDeniedException"
+    assert outcome_of_get(unconfirmed_front(None), None) == "ServiceUnavailable"
 
 
 def test_the_policy_of_a_table_that_only_the_supervisor_knows_holds() -> None:
@@ -375,39 +369,15 @@ def test_the_policy_of_a_table_that_only_the_supervisor_knows_holds() -> None:
         )
 
 
-def test_the_view_learns_a_policy_that_was_looked_up_before_a_client_does() -> None:
-    """Otherwise a Deny would stop holding once a leader without it ends the doubt."""
-    front = unconfirmed_front(MUSIC.changed(policies=of_table(deny(Principal="*"))))
-
-    assert outcome_of_get(front, user(ACCOUNT, allow())) == "AccessDeniedException"
-    assert front.refreshed == ["Music"]
-
-
-def test_a_first_policy_that_a_new_gateway_may_have_missed_binds_administrators() -> None:
-    shut = MUSIC.changed(policies=of_table(deny(Principal="*")))
-
-    assert outcome_of_get(unconfirmed_front(None), None) == "ServiceUnavailable"
-    assert outcome_of_get(unconfirmed_front(shut), None) == "AccessDeniedException"
-    assert outcome_of_get(unconfirmed_front(MUSIC), None) == "served"
-    assert outcome_of_get(unconfirmed_front(MUSIC.changed(name="Other")), None) == "served"
-
-
-def test_administrators_do_not_wait_for_a_table_that_is_newer_than_the_gateway() -> None:
-    front = unconfirmed_front(None)
-    front.catalog.unconfirmed_since_start = frozenset()
-
-    assert front.get(None) == b"{}"
-
-
 @pytest.mark.parametrize(
     "policies, outcome",
     [((), "served"), (of_table(deny(Principal="*")), "AccessDeniedException")],
 )
-def test_without_a_supervisor_a_request_waits_for_the_replicas(policies: Any, outcome: str) -> None:
+def test_a_request_waits_until_the_doubt_has_ended(policies: Any, outcome: str) -> None:
     front = unconfirmed_front(None)
 
     def confirm() -> None:
         front.catalog.save(MUSIC.changed(policies=policies))
-        front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset()
+        front.catalog.unconfirmed = frozenset()
 
     assert outcome_of_get(front, None, confirm) == outcome

@@ -147,10 +147,10 @@ def test_the_one_node_is_a_leader_at_the_address_that_the_client_came_by(gateway
 
 
 def miss_all_tables(gateway):
-    """Return the list of the polls that the gateway begins."""
-    gateway.role.known.is_behind, polls = True, []
-    gateway.role.refresh_tables = lambda: polls.append(Pending()) or polls[-1]
-    return polls
+    """Return the list of the catalog's reads that the gateway begins."""
+    gateway.role.known.is_behind, reads = True, []
+    gateway.role.read_catalog = lambda: reads.append(Pending()) or reads[-1]
+    return reads
 
 
 SAMPLES = {read_request(it).method.name: it for it in (*REQUESTS[:-1], request(*QUERY))}
@@ -161,27 +161,27 @@ OF_TABLES = ["DEFINE_KEY_SCHEMA", *(name for name in SAMPLES if not name.isupper
 def test_a_missed_table_is_served_to_a_client_that_has_its_schema_from_elsewhere(gateway, method):
     connection = gateway.connect()
     connection.list_id(*NAMES)
-    polls = miss_all_tables(gateway)
+    reads = miss_all_tables(gateway)
 
     assert connection.send(SAMPLES[method]) == b""
     gateway.role.known.is_behind = False
-    gateway.do(polls.pop().resolve, None)
+    gateway.do(reads.pop().resolve, None)
 
-    assert (connection.exchange(b"")[0], polls) == ([], [])
+    assert (connection.exchange(b"")[0], reads) == ([], [])
 
 
 @pytest.mark.parametrize("method", OF_TABLES)
-def test_a_table_is_denied_after_one_poll(gateway, method):
-    connection, polls = gateway.connect(), miss_all_tables(gateway)
+def test_a_table_is_denied_after_one_read_of_the_catalog(gateway, method):
+    connection, reads = gateway.connect(), miss_all_tables(gateway)
 
     assert connection.send(SAMPLES[method]) == b""
-    gateway.do(polls.pop().resolve, None)
+    gateway.do(reads.pop().resolve, None)
 
-    assert b"ResourceNotFoundException" in connection.send(b"") and polls == []
+    assert b"ResourceNotFoundException" in connection.send(b"") and reads == []
 
 
-def test_a_client_that_may_not_use_the_cache_causes_no_poll(gateway):
-    connection, polls = gateway.connect(), miss_all_tables(gateway)
+def test_a_client_that_may_not_use_the_cache_causes_no_read_of_the_catalog(gateway):
+    connection, reads = gateway.connect(), miss_all_tables(gateway)
     gateway.refusal_of_all = errors.AccessDeniedException("no")
 
-    assert b"AccessDeniedException" in connection.send(request(*QUERY)) and polls == []
+    assert b"AccessDeniedException" in connection.send(request(*QUERY)) and reads == []

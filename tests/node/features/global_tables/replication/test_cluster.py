@@ -23,8 +23,6 @@ def cluster_of(*reports, answers=()):
     view = SimpleNamespace(
         nodes=nodes,
         fresh=lambda: nodes,
-        all_tables=dict,
-        check_informed=lambda: None,
         ask=ask,
         links=None,
     )

@@ -24,7 +24,7 @@ async def test_a_global_index_gives_its_region_no_second_member(west, south, mon
     east = Region("east", west.world)
     async with QuietCluster(carrier=east.carry) as cluster:
         east.node = cluster
-        await until(lambda: len(cluster.view.fresh()) == 3 and cluster.view.hears_enough_pods())
+        await until(lambda: len(cluster.view.fresh()) == 3)
         east.control(cluster.tables, ClusterReplication(cluster.partition_calls))
         indexed = table_body(GlobalSecondaryIndexes=[index("by-a", "a")])
         await strongly_linked(west, east, south, **indexed)
