@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 import orjson
 
 from stator_core.clock import HybridClock, stamp_at
-from stator_core.engine.full_disk import check_following_write, check_writes
+from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions import messages, steps, tokens
 from stator_core.engine.transactions.evaluation import WriteView
@@ -101,7 +101,6 @@ class Participant:
         key = tokens.key_of(attempt.token)
         need_reads(self._executor, (), tokens.records_of(key, votes.invocation))
         self._guard.check(key)
-        check_following_write(self._commit.space)
 
         def step(write_view: WriteView) -> bytes:
             lock, verdict = tokens.claim(attempt, votes, write_view)

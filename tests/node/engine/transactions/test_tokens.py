@@ -5,6 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.clock import stamp_at
+from stator_core.engine.full_disk import Space
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, TOKENS_START
 from stator_core.engine.transactions import steps, tokens
@@ -13,11 +15,12 @@ from stator_core.errors import (
     TransactionCanceledException,
     TransactionInProgressException,
 )
-from stator_core.model.formats.transaction_format import LOCK
+from stator_core.model.formats.transaction_format import LOCK, MEMO
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor import status
+from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.recovery import CLAIM_SECONDS, ROUND_SECONDS
-from support.engine.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.engine.two_tables import AWAY, BOTH, HOME, add, at, on_two_tables, put
 from support.small_cluster import CALLER
 
 TOKEN = {"ClientRequestToken": "t"}
@@ -33,6 +36,29 @@ async def recreate(cluster, table):
 def statements(*tables):
     inserts = [{"Statement": f"INSERT INTO {table} VALUE {{'pk': 'a'}}"} for table in tables]
     return {"TransactStatements": inserts, **TOKEN}
+
+
+async def split_home(cluster, place=TOKENS_START):
+    old, child = cluster.view.partition_of(0, place), cluster.supervisor.next_partition_id
+    split = SplitPartition(old.partition_id, SYSTEM_IDENTIFIER, old.epochs, place, child)
+    assert await cluster.supervisor.carry_out(split)
+
+
+async def commits_in_a_row(cluster, *actions, **members):
+    """Count the steps that the client waits for one after the other. Each takes one commit."""
+    send, answered = cluster.partition_calls.send, [0]
+
+    def counted(identifier, places, code, *rest, **options):
+        sent, depth = send(identifier, places, code, *rest, **options), max(answered) + 1
+        if code in (OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH):
+            sent.listen(lambda _: answered.append(depth))
+        return sent
+
+    await cluster.until(cluster.is_at_rest)
+    cluster.partition_calls.send = counted
+    await cluster.write(*actions, **members)
+    cluster.partition_calls.send = send
+    return max(answered)
 
 
 async def resent(cluster, *actions, is_resent=True):
@@ -134,9 +160,7 @@ async def test_tokens_outlast_the_split_of_their_home_which_no_table_shows(clust
     held = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH, **TOKEN))
 
     for place in (TOKENS_START, 3 << 62):
-        old, child = cluster.view.partition_of(0, place), cluster.supervisor.next_partition_id
-        split = SplitPartition(old.partition_id, SYSTEM_IDENTIFIER, old.epochs, place, child)
-        assert await cluster.supervisor.carry_out(split)
+        await split_home(cluster, place)
     cluster.go_on()
     await held
     await cluster.begin_supervisor_anew()
@@ -183,3 +207,44 @@ async def test_a_retry_ends_an_abandoned_claim_after_a_second(cluster):
     await cluster.write(add(HOME), **TOKEN)
 
     assert await cluster.count(HOME) == 1
+
+
+@pytest.mark.parametrize("tables, commits", [(1, [1, 2]), (3, [2, 2])])
+@on_two_tables
+async def test_a_token_adds_a_commit_only_within_one_partition(cluster, tables, commits):
+    await cluster.create_table("Third")
+    actions = [add(table) for table in (HOME, AWAY, "Third")[:tables]]
+
+    assert [await commits_in_a_row(cluster, *actions, **it) for it in ({}, TOKEN)] == commits
+
+
+@on_two_tables
+async def test_a_transaction_deletes_from_exhausted_disks_also_with_a_token(cluster):
+    await cluster.write(*BOTH)
+    await split_home(cluster)
+    await asyncio.sleep(1)
+    for hosted in (each for pod in cluster.pods for each in pod.partitions.values()):
+        hosted.commit.space = Space.EXHAUSTED
+
+    await cluster.write({"Delete": at(HOME)}, {"Delete": at(AWAY)}, **TOKEN)
+
+    assert await cluster.counts() == (0, 0)
+
+
+@pytest.fixture
+def short_lived(monkeypatch):
+    monkeypatch.setattr(tokens, "TOKEN_SPAN", stamp_at(1_000))
+    monkeypatch.setattr(steps, "TOKEN_SPAN", stamp_at(1_000))
+    monkeypatch.setattr(memo_sweep, "ROUND_SECONDS", 8.0)
+
+
+@pytest.mark.usefixtures("short_lived")
+@on_two_tables
+async def test_an_expired_token_is_free_and_leaves_its_home(cluster):
+    await split_home(cluster)
+    for table in (HOME, AWAY):
+        await cluster.write(add(table), **TOKEN)
+        await asyncio.sleep(1.5)
+    assert await cluster.counts() == (1, 1) and len(cluster.records(MEMO)) == 3
+
+    await cluster.until(lambda: not cluster.records(MEMO))

@@ -290,7 +290,7 @@ class PartitionRequests:
         state = hosted.state
         if state is None or (locked := keys.refusal(state.table)) is None:
             return False
-        if request.operation not in OF_CLIENTS:
+        if request.operation not in OF_CLIENTS or _is_of_no_table(state):
             return False
         # Other nodes may have the key. The gateway gives this answer when most replicas do.
         request.answer(Status.UNAVAILABLE, refusal(key_refusal(locked, state.table)))
@@ -485,10 +485,15 @@ def _awaits_regions(state: PartitionState, operation: int) -> bool:
     """
     if state.table.replication or not (state.is_unconfirmed or state.table.awaits_regions):
         return False
-    if state.table.identifier == SYSTEM_IDENTIFIER:  # Nothing describes the tokens' home.
+    if _is_of_no_table(state):
         return False
     is_of_items = not state.is_of_index and operation != OperationCode.READ_CHANGES
     return is_of_items and (operation in OF_CLIENTS or operation == OperationCode.FINISH)
+
+
+def _is_of_no_table(state: PartitionState) -> bool:
+    """The tokens' home serves the clients of all tables, so nothing that closes one closes it."""
+    return state.table.identifier == SYSTEM_IDENTIFIER
 
 
 def _may_lack_answered_writes(hosted: HostedReplica) -> bool:
