@@ -126,9 +126,14 @@ class PoolRestores:
         return {each.first_table_id for each in tables if each.status != "DELETING"}
 
     def _joined(self, job: PoolRestoreJob, token: str) -> PoolRestoreJob:
-        """Add a request's token to a job, and restart it if it failed. Raises StorageFailed."""
+        """Add a request's token to a job, and restart it if it failed.
+
+        Raises ValidationException, StorageFailed.
+        """
+        if has_failed := job.ended is not None and job.failure:
+            self._check_none_runs()
         job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
-        if job.ended is not None and job.failure:
+        if has_failed:
             return self._start_job(job.name, job.facts | {"try": job.facts["try"] + 1})
         self._jobs.save(job)
         return job
@@ -139,12 +144,15 @@ class PoolRestores:
 
     # Before anything is made.
 
-    def _check_empty(self) -> None:
+    def _check_none_runs(self) -> None:
         if job := self.gate.running():
             raise ValidationException(
                 f"The pool {job.name} is being restored here. Wait for that, or run `stator archive"
                 f" cancel {job.name}`"
             )
+
+    def _check_empty(self) -> None:
+        self._check_none_runs()
         tables = self._context.catalog.tables.values()
         if names := [each.name for each in tables if not audit_tables.is_of_audit(each)]:
             raise ValidationException(

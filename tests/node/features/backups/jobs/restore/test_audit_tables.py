@@ -65,3 +65,21 @@ async def test_one_that_the_audit_has_made_since_the_last_try_stays_too():
 
     assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
     assert pool.tables["audit"].policies == (POLICY,)
+
+
+@in_virtual_time
+async def test_a_restore_that_left_only_this_table_is_not_taken_up_amid_another_pool_s():
+    old, pool = await lost_pool()
+    other = await ArchivedPool(old.process.object_store).make("Bob")
+    await other.lose()
+    first = {"Owner": old.owner, "AllowEmpty": True}
+    await pool.ask(ClientToken="one", **first)
+    for name in pool.names(f"{old.tables['Ann'].archive_timeline}/slices/"):
+        del pool.archive.objects[name]
+    assert (await pool.restore_all(**first))["Status"] == "FAILED"
+    await pool.until(lambda: list(pool.tables) == ["audit"])
+    await pool.ask(ClientToken="two", Owner=other.owner)
+
+    assert "is being restored here" in await pool.refusal("StatorRestoreAll", **first)
+
+    assert (await pool.restore_all("two", Owner=other.owner))["Status"] == "COMPLETED"
