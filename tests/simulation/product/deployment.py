@@ -229,17 +229,23 @@ class Region:
 
     async def _give_birth(self):
         """Run `stator cluster init` until it says that the pool is there."""
-        from stator_node.cli.cluster_init import AlreadyBorn, BirthRefused, initialize
+        from stator_node.cli.cluster_init import AlreadyBorn, BirthRefused
 
-        words = "cluster", "init", f"--cluster-id={self.label}", f"--seeds={self.label}-nodes:7000"
         while not self.is_lost:
             try:
-                return await initialize(commands.parse(list(words)))
+                return await self.initialize()
             except AlreadyBorn:
                 return None
             except BirthRefused:
                 await asyncio.sleep(RESTART_SECONDS)
         return None
+
+    async def initialize(self):
+        """Run `stator cluster init` once. Raises BirthRefused."""
+        from stator_node.cli.cluster_init import initialize
+
+        words = "cluster", "init", f"--cluster-id={self.label}", f"--seeds={self.label}-nodes:7000"
+        return await initialize(commands.parse(list(words)))
 
     def __repr__(self):
         return self.label

@@ -92,6 +92,14 @@ FIXES = {
         ("few steps", "one process", "no regions", "recovery", "lose_region"),
         [("restore/sources.py", "if found and seconds is None and not is_live:", "if False:")],
     ),
+    "second-init-overwrites-incarnation": Fix(
+        "a pool is born twice",
+        (*POOL, ">init_again"),
+        [
+            ("system_partition/giving_birth.py", "raise AlreadyBorn(name)", "pass"),
+            ("requests/birth_requests.py", 'not in ("", birth.incarnation):', "is None:"),
+        ],
+    ),
     "restore-enters-serving-pool": Fix(
         "restored into one that serves",
         ("few steps", "one process", "no regions", "recovery", "lose_region"),

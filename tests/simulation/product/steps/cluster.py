@@ -6,12 +6,14 @@ import contextlib
 from simulation.product.client import Refused
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import operation
+from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node import maintenance
 
 MOVES = ("move", "snapshot", "files")
 HOUR = 3_600
+INIT_SECONDS = 3.0  # It would wait for silent nodes, and a disaster could take the others.
 
 
 async def _partition(scene, pool, fits=lambda _: True):
@@ -34,6 +36,20 @@ async def reshape_tokens(scene):
         action = "merge" if len(own) > 1 and scene.maybe() else "split"
         await scene.client.command(pool, action, subject=str(subject))
         await asyncio.sleep(1)
+
+
+@operation("pool", weight=0.4)
+async def init_again(scene):
+    """A script runs `stator cluster init` at every deployment, whatever state the pool is in."""
+    from stator_node.cli.cluster_init import BirthRefused  # Older commits run this module too.
+
+    pool = scene.pool()
+    engines = filter(None, (each.engine for each in pool.processes("node")))
+    if not any(each.links.hello.incarnation.name for each in engines):
+        raise Refused("no running node has data")
+    async with scene.within(INIT_SECONDS):
+        with contextlib.suppress(BirthRefused):
+            raise PromiseBroken(f"a pool is born twice: {pool}, now as {await pool.initialize()}")
 
 
 @operation("pool", causes=("split", "election", "delivery"), weight=0.3)
