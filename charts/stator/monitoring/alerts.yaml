@@ -169,6 +169,14 @@ groups:
           runbook_url: docs/production/playbook.md#statorvolumerewound
           summary: The volume of pod {{ $labels.namespace }}/{{ $labels.pod }} was put back from an old copy.
           description: The pod serves nothing. `kubectl stator recover` says whether to replace its volume or to recover.
+      - alert: StatorVolumeSuperseded
+        expr: max by (namespace, pod) (stator_problem{cause="VolumeSuperseded"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          runbook_url: docs/production/playbook.md#statorvolumesuperseded
+          summary: The volume of pod {{ $labels.namespace }}/{{ $labels.pod }} is from before the pool's birth.
+          description: The pod is refused, and keeps its data. If you do not need that, run `kubectl stator replace POD`.
       - alert: StatorReplicasLacking
         expr: >-
           max by (namespace, name)

@@ -82,7 +82,9 @@ LEFTOVER_SECONDS = 0.5
 PROBE_SECONDS = 5.0  # An idle node syncs this often, to find a hanging disk before a client does.
 LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
-UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.VOLUME_REWOUND))
+UNREADY_WITH = frozenset(
+    (Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.VOLUME_REWOUND, Cause.VOLUME_SUPERSEDED)
+)
 
 
 def run(settings: NodeSettings) -> int:
@@ -306,7 +308,14 @@ async def _serve_until(
     links = node.links
     # Under a name of its own: at one of the addresses it meets itself.
     looking = replace(links.hello, sender_id=process.process_name("looking"), role="gateway")
-    peers = Seeds(settings.seeds, looking, node.members.met, links.is_direct, lambda: links.tls)
+    peers = Seeds(
+        settings.seeds,
+        looking,
+        node.members.met,
+        links.is_direct,
+        lambda: links.tls,
+        problems=node.host.problems,
+    )
     node.run(peers.run)
     machine.part(process.settle)()
     role.add_metrics(lambda: storage_families(node.requests.summary()))

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+from urllib.error import HTTPError
+from urllib.request import urlopen
 
 import pytest
 
@@ -104,6 +106,11 @@ def test_a_pool_that_was_born_meanwhile_leaves_the_survivor_alone(pods, stator, 
     survivor = pods.start_node(SURVIVOR, awaited="/started")
     for process in (supervisor, survivor):
         wait_until_it_says(process, "these are two pools, and each is left alone")
+    wait_until_it_says(survivor, "VolumeSuperseded")
+    with pytest.raises(HTTPError) as unready:
+        urlopen(f"http://127.0.0.1:{survivor.health_port}/ready")
+    with unready.value as answer:
+        assert b"VolumeSuperseded" in answer.read()
     surely(separate.put, client, "of the new pool")
     later = separate.client_of(pods.start_gateway())
     assert surely(later.scan, TableName="Music", ConsistentRead=True)["Count"] == 1

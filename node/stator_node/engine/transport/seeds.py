@@ -18,6 +18,7 @@ import socket
 import ssl
 from collections.abc import Callable, Sequence
 
+from stator_core.problems import Cause
 from stator_node import periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
@@ -31,6 +32,7 @@ from stator_node.engine.transport.frame_format import (
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.printing import host_and_port
+from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
 
@@ -55,17 +57,21 @@ class Seeds:
         takes_latest: bool = False,
         one_listens: bool = False,
         reported_host: Callable[[], str | None] = lambda: None,
+        problems: Problems | None = None,
     ) -> None:
         """`joined` is called for each pod that answers, unless it `is_linked` already.
 
         `tls` is called for each connection, because certificates are renewed.
-        `takes_latest`: a process without an incarnation takes the latest of those that answer, and
-        `superseded` is set if it meets a later one afterwards.
+        `takes_latest`: a process without an incarnation takes the latest of those that answer.
+        `superseded` is set once a pod of a later incarnation than the process's has answered.
         `one_listens`: only one of the pods listens, so the others' refusals are not logged.
         `reported_host`: one more host to try at the seeds' ports, which DNS may not know yet.
+        `problems`: a storage node's. It has VolumeSuperseded while a later incarnation answers.
         """
         self.superseded = asyncio.Event()
         self._takes_latest = takes_latest
+        self._problems = problems
+        self._later = ""  # the refusal of a later incarnation, if the present look has met one
         self._one_listens = one_listens
         self._reported_host = reported_host
         self._lookups: dict[Address, asyncio.Task[None]] = {}  # those that are under way
@@ -100,6 +106,7 @@ class Seeds:
         if (host := self._reported_host()) is not None:
             found += [Address(host, seed.port) for seed in self._seeds]
         unlinked = [each for each in dict.fromkeys(found) if not self._has_link_to(each)]
+        self._later = ""
         if self._takes_latest and not self._hello.incarnation.name:
             answers = await asyncio.gather(*map(self._greet, unlinked))
             names = [answer.incarnation.name for answer in answers if answer is not None]
@@ -108,6 +115,10 @@ class Seeds:
         else:
             met = await asyncio.gather(*map(self._meet, unlinked))
         self.unanswered = met.count(False) + resolved.count([])
+        if self._problems is not None and self._later:
+            self._problems.set(Cause.VOLUME_SUPERSEDED, self._later)
+        elif self._problems is not None:
+            self._problems.clear(Cause.VOLUME_SUPERSEDED)
 
     async def _look_up_names(self) -> None:
         """Wait long for a name's first answer, and briefly for a newer one."""
@@ -168,8 +179,9 @@ class Seeds:
             return False
         name, own = host_and_port(address.host, address.port), self._hello.incarnation
         if own.excludes(found.incarnation):
-            self._complaints.say(name, own.refusal(found.sender_id, found.incarnation))
-            if self._takes_latest and found.incarnation.name > own.name:
+            self._complaints.say(name, refusal := own.refusal(found.sender_id, found.incarnation))
+            if found.incarnation.name > own.name:
+                self._later = refusal
                 self.superseded.set()
             return False
         if own.name == found.incarnation.name:

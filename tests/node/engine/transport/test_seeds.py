@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
+from stator_core.problems import Cause
 from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import FrameRefused, Hello
+from stator_node.engine.transport.incarnation import Incarnation
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds, shake_hands
+from stator_node.problems import Problems
 from support import virtual_hosts
 from support.blackbox import free_port
 from support.engine.frame_peers import CLUSTER, HOST, Pod, hello_of, run
@@ -199,5 +203,31 @@ def test_a_look_starts_no_task_for_a_pod_that_is_linked():
         await seeds.look()
 
         assert (len(started), seeds.unanswered) == (1, 0)  # That one looks up the name.
+
+    run(body())
+
+
+def test_a_node_has_a_problem_while_one_of_a_later_incarnation_answers() -> None:
+    async def body() -> None:
+        pod = await Pod("n1").start()
+        pod.server.hello.incarnation.take("b")
+        problems = {name: Problems() for name in ("", "a", "b", "c")}
+        all_seeds = [
+            Met().seeds(
+                Address(HOST, pod.server.port),
+                hello=replace(GATEWAY, incarnation=Incarnation(name)),
+                problems=its,
+            )
+            for name, its in problems.items()
+        ]
+
+        async def superseded() -> list[str]:
+            for seeds in all_seeds:
+                await seeds.look()
+            return [name for name, its in problems.items() if Cause.VOLUME_SUPERSEDED in its]
+
+        assert await superseded() == ["a"]
+        await pod.server.stop()
+        assert await superseded() == []
 
     run(body())
