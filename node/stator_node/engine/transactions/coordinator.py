@@ -17,6 +17,7 @@ An attempt with a token also claims that at its home, together with its first lo
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections.abc import Sequence
 from functools import partial
 from typing import Any
@@ -67,7 +68,8 @@ from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.lock_free_reads import read_together
 from stator_node.pending import Pending, Tasks
 
-ATTEMPTS_MAX = 5
+PROMPT_ATTEMPTS = 5  # Further ones follow after a pause.
+PAUSE_SECONDS = 0.25
 CLAIM = -1  # the claim of the token, among the numbers of an attempt's actions
 ROUND_BYTES = 512 * 1024  # of the items that a divided attempt prepares at the same time
 STEP_SECONDS_MIN = 1.0
@@ -122,7 +124,7 @@ class Coordinator:
         elif self._is_heavy_for_a_partition(actions):
             lock_seconds = DIVIDED_LOCK_SECONDS
         called_at = 0
-        for _ in range(ATTEMPTS_MAX):
+        for attempts in itertools.count(1):
             began = self._stamps.next(int(clock.now() * 1000))
             called_at = called_at or began
             own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53), lock_seconds)
@@ -156,6 +158,8 @@ class Coordinator:
                 lock_seconds, deadline = slow_seconds, clock.monotonic() + slow_seconds
             elif run.is_divided:
                 lock_seconds = QUICK_LOCK_SECONDS
+            if attempts >= PROMPT_ATTEMPTS:
+                await asyncio.sleep(PAUSE_SECONDS)
             if clock.monotonic() >= deadline:
                 break
         raise ServiceUnavailable(TOO_SLOW)

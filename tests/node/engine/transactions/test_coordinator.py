@@ -356,6 +356,16 @@ async def test_steps_get_the_time_that_is_left_and_no_attempt_begins_after_it():
 
 
 @in_virtual_time
+async def test_attempts_that_fail_at_once_go_on_at_a_pace_until_the_time_is_up():
+    calls = voting(*[Outcome.GIVEN_UP] * 1_000)
+    began = calls.clock.monotonic()
+    with pytest.raises(ServiceUnavailable, match=TOO_SLOW):
+        await Coordinator(calls).write(TWO_ITEMS[:1], None)
+    assert calls.clock.monotonic() - began == pytest.approx(TOTAL_SECONDS_MAX, abs=0.5)
+    assert len(calls.sent) < 50
+
+
+@in_virtual_time
 async def test_a_quick_commit_is_finished_soon_though_another_is_under_way():
     await asyncio.sleep(100)
     calls = voting()
