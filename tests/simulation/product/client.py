@@ -71,6 +71,7 @@ class Client:
         self._idle = defaultdict(list)
         self.waiting = {}  # by task: when and why it last waited
         self.unserved = []
+        self.avoided = []  # the gateways that get only the requests which are meant for them
         self.unanswered = []  # the requests under way
         self.first_used = {}  # by table: when one of its items was first asked for
 
@@ -78,7 +79,8 @@ class Client:
         """Send one request, and return the answer's members. Raises Failed."""
         if region.is_lost:
             raise Refused("the Region is lost")
-        gateway = gateway or self._run.world.random.choice(region.gateways)
+        usable = [each for each in region.gateways if each not in self.avoided] or region.gateways
+        gateway = gateway or self._run.world.random.choice(usable)
         request = self.encoded(region, operation, body, **signing)
         if operation in OF_ONE_ITEM:
             self.first_used.setdefault(body["TableName"], self._run.now)

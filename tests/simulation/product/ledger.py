@@ -174,6 +174,8 @@ class Copy:
             is_interrupted = asyncio.current_task().cancelling()  # A refusal would hide that.
             if (self.is_lost or (about and about.is_lost)) and not is_interrupted:
                 raise Refused(f"a replica of {self.table.name} is lost")
+            if self.table.successor and not is_interrupted:
+                raise Refused(f"the name {self.table.name} is another table's")
 
         client = self.region.run.client
         return client.call(self.region, operation, check=check, TableName=self.table.name, **body)
@@ -236,7 +238,7 @@ class Kept:
 class Table:
     """Hot keys are used only at `home`, or anywhere if it is strong, so they have one history.
 
-    `home` is None once that Region has been given up.
+    `home` is None once that Region has been given up. `successor` has taken its name.
     """
 
     name: str
@@ -254,6 +256,19 @@ class Table:
     dropped_indexes: set[str] = field(default_factory=set)  # whose deletion was ever asked for
     # By setting. Two changes of one setting do not overlap, or nobody would know which holds.
     changing: dict[str, asyncio.Lock] = field(default_factory=lambda: defaultdict(asyncio.Lock))
+    successor: Any = None
+    former: list[Any] = field(default_factory=list)  # the tables that had its name
+    # The requests to its name that are under way or unanswered, so that they may still arrive.
+    unsettled: list[Any] = field(default_factory=list)
+
+    def succeeded_in(self, region):
+        """Return the name's next table. It has the same keys, so late requests fit it too."""
+        lineage = {"former": [*self.former, self], "unsettled": self.unsettled}
+        self.successor = Table(self.name, self.schema, region, self.cold, **lineage)
+        region.run.tables.append(self.successor)
+        for request in dict.fromkeys(self.unsettled):
+            request.may_reach(self.successor)
+        return self.successor
 
     @property
     def keys(self):

@@ -27,6 +27,8 @@ POOL = ("few steps", "pool", "no spare nodes", "no regions")
 REGIONS = ("few steps", "one process", "regions", "no three regions")
 SPARE_NODES = ("few steps", "spare nodes", "no regions")
 RESENDING = ("one process", "no regions", "deduplication")
+MISSED_TABLES = (*POOL, "second gateway", ">miss_new_tables")
+PLAIN_PUTS = ("no index", "no index of one key", "no expiring items", "no consumed capacity")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
 EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
 RECORD_WINS = ("quorum_recovery/catalog.py", "max([*own, *reported],", "max(own or reported,")
@@ -73,6 +75,27 @@ FIXES = {
         "shows a wrong item",
         (*RESENDING, "batch_write"),
         [("transactions/deduplication.py", '{"BatchWriteItem": self._batch}', "{}")],
+    ),
+    "old-copy-denies-a-table": Fix(
+        "a valid request is refused.*ResourceNotFound",
+        MISSED_TABLES,
+        [("routing/unknown_tables.py", "await self._read_catalog()", "pass")],
+    ),
+    "partition-denies-its-names-next-table": Fix(
+        "a valid request is refused.*ResourceNotFound",
+        MISSED_TABLES,
+        [("cluster_client/partition_call.py", "in _BY_NAME and is_denial(error):", "in ():")],
+    ),
+    "deleted-table-takes-its-successors-write": Fix(
+        "shows a wrong item",
+        (*MISSED_TABLES, *PLAIN_PUTS, "no deduplication", "no kept_seconds"),
+        [
+            (
+                "requests/item_requests.py",
+                "= plain.put",
+                "= PlainOperations(lambda: hosted.state.table, guard, executor, put).put",
+            ),
+        ],
     ),
     "deletion-lifts-deny": Fix(
         "Deny does not hold",

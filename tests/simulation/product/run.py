@@ -113,7 +113,7 @@ class Run(logging.Handler):
         self.world = QuietWorld(plan.seed)
         self.client, self.moments = Client(self), moments.Moments()
         self.numbers = itertools.count(1)
-        self.regions, self.tables, self.free_names = [], [], []
+        self.regions, self.tables = [], []
         self.histories = defaultdict(list)  # by Region
         self.focus = None  # the copy that the last step has chosen
         self.strong_tables = []  # that span three Regions, or are about to
@@ -149,7 +149,7 @@ class Run(logging.Handler):
         return [it for table in self.tables for it in table.copies if it.serves and fits(it)]
 
     def new_table_name(self):
-        return self.free_names.pop() if self.free_names else f"table{next(self.numbers)}"
+        return f"table{next(self.numbers)}"
 
     def history_key(self, table, key):
         return f"{self.tables.index(table)}/{key}"
@@ -298,7 +298,7 @@ class Run(logging.Handler):
             self.moments.announce("fault", process)
             await asyncio.sleep(FAULT_MOMENT_SECONDS)
 
-    def _stretch(self, target):
+    def stretch(self, target):
         """Delay what storage nodes send to this process, so that its present moment lasts.
 
         Most moments end with the next round trip, before a client's request could arrive.
@@ -322,7 +322,7 @@ class Run(logging.Handler):
             if processes:
                 self.start(self._announce_fault(period, target or processes[0]))
         if target and "long moments" in self.plan.features:
-            self._stretch(target)
+            self.stretch(target)
         self.under_way.append(step.kind)
         self.allow_time()
         try:

@@ -63,6 +63,15 @@ def test_a_supervisor_lives_on_if_the_control_store_refuses_a_new_pools_first_re
 
 
 @pytest.mark.long
+def test_a_gateway_that_has_missed_a_names_next_table_keeps_every_promise():
+    features = ("second gateway", "transact_write", "update", "eventual_get")
+    outcome = simulate(Plan(1, (3,), features, {}, (Step("miss_new_tables", 1),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["name used again"]
+
+
+@pytest.mark.long
 def test_an_outdated_replica_keeps_its_items_beside_a_damaged_leader():
     limits = {"log_entries_kept": 0, "compact_every": 1}
     outcome = simulate(Plan(1, (3,), ("encryption",), limits, (Step("damage_last_copy", 1),)))

@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import re
 import uuid
+from dataclasses import replace
 from functools import partial
 from math import inf
 
@@ -37,8 +38,12 @@ FINAL = re.compile("ConditionalCheckFailed|TransactionCanceled")  # even after a
 CONTENDED_KEYS = 2  # of the cold ones, on which Regions conflict
 
 
+def kinds_of(run):
+    return ["put", *(each for each in WRITES + READS if each in run.plan.features)]
+
+
 async def keep_asking(run, chance):
-    kinds = ["put", *(each for each in WRITES + READS if each in run.plan.features)]
+    kinds = kinds_of(run)
     while run.has_clients:
         await asyncio.sleep(chance.expovariate(1 / PAUSE_SECONDS))
         if copies := run.copies():
@@ -46,7 +51,7 @@ async def keep_asking(run, chance):
 
 
 class Request:
-    def __init__(self, run, copy, chance, payload=None, port=None):
+    def __init__(self, run, copy, chance, payload=None, port=None, gateway=None):
         self._run, self._copy, self._chance, self._payload = run, copy, chance, payload
         self._table = table = copy.table
         self._region = table.home if table.is_strong else copy.region
@@ -57,6 +62,7 @@ class Request:
         self._second = copy  # the other table of a transaction
         is_cached = "cache" in run.plan.features and chance.random() < 0.6
         self._port = port or (CACHE_PORT if is_cached else HTTP_PORT)
+        self._gateway = gateway
 
     async def attempt(self, kind, *arguments):
         """Send the request and note its outcome. Returns its failure, or None."""
@@ -85,6 +91,49 @@ class Request:
         if isinstance(error, Refused) and not is_expected:
             raise PromiseBroken(f"a valid request is refused: {self._copy}: {error}")
 
+    def may_reach(self, later):
+        """Note that it may take effect, at any time, in a later table of a name that it uses."""
+        run, steps = self._run, self._steps
+        for table in (each for each in self._tables() if each in later.former):
+            keys = {run.history_key(table, it): run.history_key(later, it) for it in HOT + TWINS}
+            steps = [each._replace(key=keys.get(each.key, each.key)) for each in steps]
+            own = [write for _, write in self._writes]
+            for key, of_key in table.writes.items():
+                for write in (each for each in of_key if each in own):
+                    late = replace(write, region=later.home, ended=inf)
+                    later.writes[key].append(late)
+                    self._writes.append((later.writes[key], late))
+        if writing := tuple(each for each in steps if each.verb != "is"):
+            name = f"{self._value} in {run.history_key(later, '')}"
+            run.histories[later.home].append(Transaction(name, writing, self._invoked, None))
+
+    def _tables(self):
+        return dict.fromkeys((self._table, self._second.table))
+
+    async def _once(self, operation, body, **options):
+        """An answer that comes after a name was taken again may be of either table."""
+        tables, client = self._tables(), self._run.client
+        if any(each.successor for each in tables):
+            raise NotDone("the name is another table's")
+        for each in tables:
+            each.unsettled.append(self)
+        try:
+            answer = await client.once(
+                self._copy.region, operation, body, gateway=self._gateway, **options
+            )
+        except (Refused, NotDone):
+            self._settle()
+            raise
+        self._settle()
+        if any(each.successor for each in tables):
+            self._run.counts["answer for either table of a name"] += 1
+            raise Unknown("either table of its name may have answered")
+        return answer
+
+    def _settle(self):
+        for each in self._tables():
+            each.unsettled.remove(self)
+
     def _note_history(self, returned):
         if self._steps:
             deed = Transaction(self._value, tuple(self._steps), self._invoked, returned)
@@ -103,7 +152,7 @@ class Request:
         if has_id:
             unique = self._chance.getrandbits(128) ^ self._invoked  # Two steps may share a seed.
             options["invocation"] = str(uuid.UUID(int=unique))
-        once = partial(self._run.client.once, self._copy.region, operation, body)
+        once = partial(self._once, operation, body)
         is_late = has_id and not self._table.is_strong and self._chance.random() < LATE_SHARE
         if is_late:
             unknown = Unknown("its gateway is frozen")

@@ -27,7 +27,9 @@ def sightings_are_current(run):
     for table in run.tables:
         for seen in table.sightings:
             for key, value in seen.values.items():
-                if not could_show(seen, value, table.writes[key], run.faults):
+                # A gateway that is cut off may know only a former table of the name.
+                tables = [table, *table.former] if seen.since == -inf else [table]
+                if not any(could_show(seen, value, it.writes[key], run.faults) for it in tables):
                     raise PromiseBroken(
                         f"{seen.what} shows a wrong item: {key} of {seen.copy} is {value!r} "
                         f"between {seen.since:.3f} and {seen.until:.3f}, after {table.writes[key]}"

@@ -2,23 +2,30 @@
 
 import asyncio
 import contextlib
-from math import inf
 
 import pytest
 
 from simulation.product.client import Failed, Refused
 from simulation.product.judge import active_indexes, rewound
+from simulation.product.judge.availability import OF_ONE_ZONE, OF_THE_STORE
 from simulation.product.ledger import Copy, Kept, Period
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.product.steps.regions import updates
-from simulation.product.workload import Request
+from simulation.product.workload import Request, kinds_of
 from simulation.promise import PromiseBroken
 from stator_node.engine.transactions import deleted_tables
 
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
 CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
 STALL_SECONDS = 10  # longer than a restart and the end of a stream take
+FIRST_PAUSE_SECONDS = 0.005  # between the requests to a table that is being deleted
+FROZEN_SECONDS_MAX = 15
+# The steps that can go on while a name passes to another table: their own requests would follow it.
+BESIDE_A_NEW_NAMESAKE = {*OF_ONE_ZONE, *OF_THE_STORE, "burst", "scan_slowly", "lossy_network"}
+BESIDE_A_NEW_NAMESAKE |= {"crash_everything", "lose_majority", "cut_regions", "function_outage"}
+BESIDE_A_NEW_NAMESAKE |= {"end_stream_amid_locks", "delete_primary_amid_locks", "rotate_keys"}
+BESIDE_A_NEW_NAMESAKE -= {"damage_item", "delay_a_decision", "failing_sync"}
 AWAY_SECONDS = 3  # for which a deletion waits for a leader
 
 
@@ -73,15 +80,37 @@ async def restore_last_state(scene, copy):
         backups.saw_state("a deleted table", copy, found, copy.deleted_at, copy.gone_at)
 
 
+@contextlib.asynccontextmanager
+async def _clients_stay(scene, copy):
+    """Requests go on while a table is being deleted. The last ones may meet its successor."""
+    run, chance, is_over = scene.run, scene.chance, False
+
+    async def keep_asking():
+        pause = FIRST_PAUSE_SECONDS
+        while not is_over:
+            run.start(Request(run, copy, chance).attempt(chance.choice(kinds_of(run))))
+            await asyncio.sleep(pause := min(2.0, 1.3 * pause))
+
+    run.start(keep_asking())
+    try:
+        yield
+    finally:
+        is_over = True
+
+
 async def delete_one(scene):
     """Delete a table of one Region, and return it."""
     if scene.maybe():
         await access.deny_stream(scene, await tables.without_replicas(scene))
     await active_indexes.read_all(scene.run, await tables.without_replicas(scene))
-    copy = await tables.without_replicas(scene)
+    return await _delete_amid_clients(scene, await tables.without_replicas(scene))
+
+
+async def _delete_amid_clients(scene, copy):
     table, copy.serves = copy.table, False
     had_recovery, kept = copy.has_recovery, Kept.of(copy)
-    await delete(copy)
+    async with _clients_stay(scene, copy):
+        await delete(copy)
     table.deleted.append(copy)
     if had_recovery and copy.has_recovery and scene.maybe():
         await restore_last_state(scene, copy)
@@ -91,12 +120,44 @@ async def delete_one(scene):
 
 @operation(causes=tables.CHANGE)
 async def delete_table(scene):
-    """The next table takes its name, unless a request to this one may still arrive."""
-    run, table = scene.run, await delete_one(scene)
-    is_alone = len(run.under_way) == 1 and run.is_calm_since(run.now - 10)
-    if is_alone and all(it.ended < inf for writes in table.writes.values() for it in writes):
-        run.free_names.append(table.name)
-    await tables.create_table(scene)
+    await _create_next(scene, await delete_one(scene))
+
+
+async def _create_next(scene, table):
+    """It takes the deleted table's name at once, unless another step may still use that."""
+    run, region = scene.run, table.deleted[-1].region
+    if region.is_lost or sum(it not in BESIDE_A_NEW_NAMESAKE for it in run.under_way) > 1:
+        return await tables.create_table(scene)
+    run.counts["name used again"] += 1
+    return await tables.create_table(scene, table=table.succeeded_in(region))
+
+
+@fault("pool", "second gateway", causes=tables.CHANGE, weight=2)
+async def miss_new_tables(scene):
+    """A gateway is frozen while a table is replaced and another made. Requests for all await it."""
+    run, chance = scene.run, scene.chance
+    old = scene.copy(lambda it: it.region.size > 1 and len(it.table.copies) == 1)
+    scene.victims.append(gateway := scene.one_of(old.region.gateways))
+
+    def ask_there(copy):
+        kinds = (*["put"] * 4, "get", *chance.choices(kinds_of(run), k=3))
+        for kind in kinds * (copy.serves and copy.region is gateway.region):
+            run.start(Request(run, copy, chance, gateway=gateway).attempt(kind))
+
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(run.harm("freeze", [gateway]))
+        run.client.avoided.append(gateway)
+        stack.callback(run.client.avoided.remove, gateway)
+        gateway.node.freeze()
+        stack.callback(gateway.node.thaw)
+        stack.callback(
+            asyncio.get_running_loop().call_later(FROZEN_SECONDS_MAX, stack.close).cancel
+        )
+        ask_there(old)
+        ask_there(await _create_next(scene, await _delete_amid_clients(scene, old)))
+        ask_there(await tables.create_table(scene, old.region))
+        await asyncio.sleep(0.1)
+        run.stretch(gateway)
 
 
 @contextlib.asynccontextmanager

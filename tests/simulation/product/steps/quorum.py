@@ -208,7 +208,6 @@ def _accept(run, recovery, losses):
             is_any_lost = True  # Requests may be under way even if a step is deleting it.
     rewound.accept(run, recovery)
     if SYSTEM_NAME in since:
-        run.free_names.clear()
         run.interrupt(OF_RECORDS)
     return is_any_lost
 

@@ -124,8 +124,8 @@ async def when_free(copy, name, **body):
 
 
 @operation(causes=("election", "record"), weight=0.5)
-async def create_table(scene, region=None, allowed_views=VIEWS):
-    table = new_table(scene, region or scene.region())
+async def create_table(scene, region=None, allowed_views=VIEWS, table=None):
+    table = table or new_table(scene, region or scene.region())
     copy, body = Copy(table, table.home), definition(scene, table)
     if views := [each for each in allowed_views if each in scene.run.plan.features]:
         body["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": scene.one_of(views)}
@@ -136,6 +136,7 @@ async def create_table(scene, region=None, allowed_views=VIEWS):
         await toggle_time_to_live(scene, copy)
     for at in range(0, len(table.cold), 25):
         await insist(scene.run, copy, scene.chance, "batch_write", table.cold[at : at + 25])
+    return copy
 
 
 async def without_replicas(scene):
