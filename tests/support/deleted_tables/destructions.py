@@ -28,6 +28,7 @@ GUARDED = {
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
             *("model/tables/deleted", "table_work delete", "migrations/deleted_feeds changes"),
+            "cluster_client/catalog_copy as_deleted",  # for a view, which stores nothing
         ),
     ),
     "table's record": Guarded(

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from stator_node import periodic
 from stator_node.interfaces import Clock
-
-if TYPE_CHECKING:
-    from stator_node.engine.cluster_client.partition_call import PartitionCall
 
 HEDGE_SECONDS: Final = 0.05  # how long an eventual read waits before it asks a second replica
 HEDGE_LOOK_SECONDS: Final = 0.01
@@ -23,6 +20,11 @@ LEADER_HEDGE_SECONDS: Final = 0.25
 LEADER_HEDGES_SAVED_MAX: Final = 2_000.0
 
 
+class SlowRead(Protocol):
+    def hedge(self, now: float) -> bool:
+        """Ask a second replica. Return whether there was one."""
+
+
 class Hedges:
     """Sends slow eventual reads to a second replica, within a budget."""
 
@@ -32,11 +34,11 @@ class Hedges:
         self._seconds = seconds
         self._clock = clock
         self._loop = loop
-        self._due: dict[PartitionCall, float] = {}  # the oldest first
+        self._due: dict[SlowRead, float] = {}  # the oldest first
         self._looking = False
         self._saved = self._saved_max = saved_max
 
-    def watch(self, call: PartitionCall, now: float) -> None:
+    def watch(self, call: SlowRead, now: float) -> None:
         """Hedge the call when its time is over, unless `forget` comes first."""
         if self._saved < self._saved_max:
             self._saved = min(self._saved_max, self._saved + HEDGES_PER_READ)
@@ -45,7 +47,7 @@ class Hedges:
             self._looking = True
             self._loop.call_later(self._seconds, self._look)
 
-    def forget(self, call: PartitionCall) -> None:
+    def forget(self, call: SlowRead) -> None:
         self._due.pop(call, None)
 
     @periodic.timer
