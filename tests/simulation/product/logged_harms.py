@@ -6,7 +6,6 @@
 import re
 from typing import NamedTuple
 
-NEW_POOL_SECONDS = 70.0  # after the last line of a supervisor that waits for a missing zone
 UNDONE_SECONDS_MAX = 5.0  # for a merge beside a silent node, says `docs/reference/failures.md`
 MEETS_DAMAGE = re.compile(r"partition \d+: .*(the checksum does not match|rebuilt from its peers)")
 
@@ -34,16 +33,11 @@ class LoggedHarms:
             merge = self._merges.get((process.region, int(found[1])))
             if merge and run.now < merge.began + UNDONE_SECONDS_MAX:
                 self._note_freeze("undone merge", process.region, merge)
-        elif re.search("hold nothing, and another|for election again", message):
-            run.begin_harm("new pool", [process]).ended = run.now + NEW_POOL_SECONDS
         elif run.damage and MEETS_DAMAGE.fullmatch(message):
             run.begin_harm("damaged leader", [process]).ended = run.now
 
     def _note_new_leader(self, supervisor):
         run, region = self._run, supervisor.region
-        for name, period in run.harms:
-            if name == "new pool" and period.victims[0].region is region:
-                period.ended = min(period.ended, run.now)
         for (of, right_id), merge in self._merges.items():
             if of is region and sum(bool(it.frozen_for) for it in _states(of, right_id)) > 1:
                 self._note_freeze("unsupervised merge", region, merge)

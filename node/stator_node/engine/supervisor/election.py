@@ -178,6 +178,8 @@ class Election:
             if fitness.defers(view, lease):
                 return None
             fitness.disk.check()
+        if not self._client.has_majority():  # Its first write would fail, and waste a lease.
+            raise NotYet(f"most replicas of the system partition are silent; {self._silent()}")
         epoch = max(head.epoch, view.epoch) + 1
         recovered = await recoveries.finished(view, epoch)
         is_early = len(view.fresh()) < len(view.nodes) and self._waited() < PATIENCE_SECONDS

@@ -104,6 +104,17 @@ async def test_a_standby_claims_only_a_free_lease_with_an_epoch_above_all_that_n
 
 
 @in_virtual_time
+async def test_a_supervisor_claims_no_lease_while_it_could_not_write(led):
+    led.system.is_free, led.system.has_majority = True, lambda: False
+    leading = led.begin()
+    await asyncio.sleep(0.5)
+    assert "claim" not in led.system.asked
+
+    led.system.has_majority = lambda: True
+    assert (await leading).epoch == 2
+
+
+@in_virtual_time
 async def test_a_supervisor_that_loses_the_race_for_an_epoch_does_not_lead(led):
     claim, led.system.is_free = led.system.claim, True
 
