@@ -22,9 +22,9 @@ from stator_node.engine.tables.catalog import (
     revisions_operation,
 )
 from stator_node.interfaces import ItemStore, Operation
+from stator_node.migrations.table_descriptor import MIGRATED_REVISIONS
 
 _PREFIXES: Final = TABLE_PREFIX, DELETED_PREFIX
-MIGRATED_REVISIONS: Final = 10**11  # `table_descriptor.py` gives only lower ones.
 
 
 def changes(store: ItemStore) -> Iterator[list[Operation]]:

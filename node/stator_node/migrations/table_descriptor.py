@@ -3,8 +3,8 @@
 It has the members of 0.1.0. Each later field is a tag that begins with `aws:`, the access revision
 stands in front of `resource_policy`, and flags are texts in the tag `aws:history`.
 
-It has no revision. The archive and the partitions still need the order that it had, so it gets a
-small one, which is 0 for a living table whose access never changed. `catalog.py` goes on above.
+It has no revision. Its copies still need the orders that they had, so it gets one that keeps them.
+`catalog.py` goes on above all of those.
 """
 
 from __future__ import annotations
@@ -36,6 +36,9 @@ _OTHER_TAGS: Final = (
 )
 _ACCESS_REVISION: Final = re.compile(r"aws:access ([1-9][0-9]{0,17})(?: .*)?", re.DOTALL)
 _STAGES: Final = 4
+_ACCESS_REVISIONS: Final = 10**8  # A quorum recovery added millions to these,
+_NAME_ORDERS: Final = 10**8  # and to these.
+MIGRATED_REVISIONS: Final = _NAME_ORDERS * _ACCESS_REVISIONS * _STAGES  # All are below it.
 
 
 def from_version_1(stored: Json) -> Json:
@@ -66,14 +69,24 @@ def from_version_1(stored: Json) -> Json:
     ]
     # The rest of this member is a text that 0.1.0 took unchecked. It was never in force or shown.
     revised = _ACCESS_REVISION.fullmatch(members.pop("resource_policy", None) or "")
-    members["revision"] = (int(revised[1]) if revised else 0) * _STAGES + _stage_of(members)
-    if members.get("undeletion"):
-        members["undeletion"].pop("name_order", None)
+    undeleted_as = (members.get("undeletion") or {}).pop("name_order", 0)
+    members["revision"] = _revision(
+        max(members["identifier"], undeleted_as),
+        int(revised[1]) if revised else 0,
+        _stage_of(members),
+    )
     return members | _fields_in_history(orjson.loads(hidden.get("aws:history", "[]")))
 
 
+def _revision(name_order: int, access_revision: int, stage: int) -> int:
+    """`name_order` is greater for the table that took a name later, also by an undeletion."""
+    name_order = min(name_order, _NAME_ORDERS - 1)
+    access_revision = min(access_revision, _ACCESS_REVISIONS - 1)
+    return (name_order * _ACCESS_REVISIONS + access_revision) * _STAGES + stage
+
+
 def _stage_of(members: Json) -> int:
-    """Return 0 to 3 for living, DELETING, kept and purged. An undeletion changed the access."""
+    """Return 0 to 3 for living, DELETING, kept and purged."""
     if members["status"] != "DELETED":
         return 1 if members["status"] == "DELETING" else 0
     is_kept = (members.get("deletion") or {}).get("kept_until") is not None

@@ -35,7 +35,7 @@ def written_by(release):
 
 
 def test_a_table_of_0_1_0_gets_no_policy_and_keeps_no_unknown_member():
-    assert to_json(from_json(written_by("0.1.0"))) == to_json(PLAIN)
+    assert to_json(from_json(written_by("0.1.0"))) == to_json(PLAIN.changed(revision=400_000_000))
 
 
 def test_each_disguise_of_0_5_0_becomes_a_field():
@@ -49,7 +49,7 @@ def test_each_disguise_of_0_5_0_becomes_a_field():
         tags=(("a", "1"),),
         stream_tags=(("a", "2"),),
         policies=(ResourcePolicy("{}", "7"),),
-        revision=12,
+        revision=400_000_012,
         fill=Fill(defers_indexes=True),
         archive_timeline="owner/line",
         recovery_days=7,
@@ -86,4 +86,17 @@ def test_the_descriptions_of_a_release_keep_their_order():
 
     steps = (1, "ACTIVE"), (1, "DELETING"), (1, "DELETED", 9.0), (1, "DELETED"), (2, "ACTIVE")
 
-    assert [revision(*step) for step in steps] == [4, 5, 6, 7, 8]
+    revisions = [revision(*step) for step in steps]
+
+    assert revisions == sorted(set(revisions))
+
+
+def test_the_tables_of_one_name_keep_their_order_whatever_their_access():
+    def revision(identifier, access=1, undeleted_as=None):
+        members = {"identifier": identifier, "resource_policy": f"aws:access {access}", "tags": []}
+        if undeleted_as:
+            undeletion = {"count": 1, "first_table_id": "first", "name_order": undeleted_as}
+            members["tags"] = [["aws:undeletion", orjson.dumps(undeletion).decode()]]
+        return from_json(written_by("0.5.0") | members).revision
+
+    assert revision(1, access=10**17) < revision(2) < revision(1, undeleted_as=3) < revision(4)
