@@ -162,7 +162,8 @@ class TableLoader:
         If it never got a partition, record that first, since there is nothing to keep.
         """
         if table.fill is not None and table.fill.partitions and self._workers.is_gone(table):
-            self._lifecycle.save(table := table.changed(fill=replace(table.fill, partitions=0)))
+            self._lifecycle.save(table.changed(fill=replace(table.fill, partitions=0)))
+            table = self._catalog.tables[table.name]
         self._lifecycle.drop(table, evidence)
 
     def _evidence(self, table: Table, job: FillJob | None) -> DropEvidence | None:
@@ -200,4 +201,6 @@ class TableLoader:
         if table.defers_indexes:
             self._lifecycle.save(table.changed(fill=replace(table.fill, defers_indexes=False)))
         elif table.is_being_filled and await self._sink.is_indexed(table):
-            self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
+            present = self._catalog.tables.get(table.name)
+            if present is not None and present.revision == table.revision:
+                self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))

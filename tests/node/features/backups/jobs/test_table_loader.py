@@ -201,3 +201,20 @@ async def test_a_failed_job_waits_for_the_word_of_silent_partitions(cluster, mus
         assert music.tables["Copy"].status == "CREATING"
         assert job.waits_for == table_loader.FOR_EVIDENCE
     await music.until(lambda: "Copy" not in music.tables)
+
+
+@half_filled
+async def test_the_end_of_its_fill_undoes_no_change_that_came_meanwhile(cluster, music, free):
+    is_indexed = ClusterSink.is_indexed
+
+    async def with_new_owner(sink, table):
+        if (answer := await is_indexed(sink, table)) and table.owner is None:
+            cluster.tables.save(music.tables["Copy"].changed(owner="red"))
+        return answer
+
+    with pytest.MonkeyPatch.context() as patches:
+        patches.setattr(ClusterSink, "is_indexed", with_new_owner)
+        free.set()
+        await music.check_copy()
+
+    assert music.tables["Copy"].owner == "red"
