@@ -173,7 +173,8 @@ def _newest(
     copy = copies.get(table.table_id, table)
     # The supervisor's copy may have a write that was never committed, so it deletes no table.
     if copy.revision > table.revision and copy.status != "DELETING" and not table.deletion:
-        return copy
+        is_of_job = table.fill is not None and not (table.undeletions or table.replication)
+        return _with_settings_of(copy, table) if is_of_job else copy
     if recorded and recorded.recovery_days and not (is_whole or table.deletion):
         # A recovered replica forgets that it is archived (`states.py`).
         table = table.changed(
@@ -181,6 +182,19 @@ def _newest(
             recovery_days=table.recovery_days or recorded.recovery_days,
         )
     return table.changed(is_provisional=False)
+
+
+def _with_settings_of(copy: Table, unfinished: Table) -> Table:
+    """No survivor has seen the job end, so it begins again. What guards its table stays."""
+    return unfinished.changed(
+        policies=copy.policies,
+        policy_deletions=copy.policy_deletions,
+        tags=copy.tags,
+        owner=copy.owner,
+        time_to_live=copy.time_to_live,
+        deletion_protection=copy.deletion_protection,
+        revision=copy.revision,
+    )
 
 
 def _differences(recorded: Table, corrected: Table) -> Iterator[str]:

@@ -85,6 +85,14 @@ def test_the_supervisors_copy_gives_a_deny_back_but_not_to_a_namesake():
     assert corrected(OLD, OLD, copied=[deleting(OLD)]).tables == {NAME: OLD}
 
 
+def test_the_supervisors_copy_ends_no_fill_whose_items_the_survivors_may_lack():
+    filling = OLD.changed(status="CREATING", fill=Fill())
+
+    found = corrected(filling, filling, copied=[DENYING])
+
+    assert found.tables == {NAME: filling.changed(policies=DENYING.policies)}
+
+
 def test_a_new_table_stays_creating_until_all_its_partitions_exist():
     creating = OLD.changed(status="CREATING")
 

@@ -246,7 +246,7 @@ class Restores:
         table, source = self._loader.table_of(job), from_json(job.facts["settings"])
         assert table is not None
         begun = restore_all.guarded_as(table, source)
-        if (table.policies, table.tags) != (begun.policies, begun.tags):
+        if (table.policies, table.tags) != (begun.policies, begun.tags) or table.policy_deletions:
             source = restore_all.with_access_of(source, table)
         if table.name in rewind.unconfirmed and source.expires_by:
             rewind.note(table.name, NO_EXPIRY.format(source.expires_by))
