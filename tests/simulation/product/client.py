@@ -84,6 +84,7 @@ class Client:
         request = self.encoded(region, operation, body, **signing)
         if operation in OF_ONE_ITEM:
             self.first_used.setdefault(body["TableName"], self._run.now)
+        asked_at = self._run.now
         status, content = await self._noted_exchange(gateway, port, operation, request)
         if self._run.is_verbose:
             self._run.note(f"{gateway} {operation} {body!s:.300} -> {status} {content[:300]}")
@@ -93,6 +94,8 @@ class Client:
             answer = orjson.loads(content or b"{}")
         if status < 300:
             region.outside.answered.append((operation.rpartition(":")[2], body.get("TableName")))
+            if operation == "DescribeTable":
+                self._run.statuses.saw(region, answer["Table"], asked_at, self._run.now)
             return answer
         name = answer.get("__type", answer.get("Code", str(status))).rpartition("#")[2]
         text = f"{name}: {answer.get('message') or answer.get('Message')} ({operation} in {region})"

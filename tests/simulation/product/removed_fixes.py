@@ -183,6 +183,11 @@ FIXES = {
             ("supervisor/table_work.py", "= partial(self._is_outdated, record)", "= bool"),
         ],
     ),
+    "copy-is-shown-before-its-record": Fix(
+        "ACTIVE and then CREATING",
+        (*POOL, ">interrupt_a_creation"),
+        [("model/tables/revisions.py", "return not copy.is_provisional and ", "return ")],
+    ),
     "scrub-rebuilds-again-and-again": Fix(
         "more is repaired",
         (*POOL, ">damage_item", "scrub_seconds"),

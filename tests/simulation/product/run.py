@@ -15,6 +15,7 @@ import tempfile
 import traceback
 import warnings
 from collections import Counter, defaultdict
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,7 +25,7 @@ from simulation.machines.world import SimulationFailed, Simulator
 from simulation.product import hardware, limits, moments, workload
 from simulation.product.client import ADMINISTRATOR, Client, Refused
 from simulation.product.deployment import REGIONS, Region
-from simulation.product.judge import judge
+from simulation.product.judge import judge, revisions
 from simulation.product.judge.large_collections import LargeCollections
 from simulation.product.judge.questions import ask_after_restart, ask_regularly
 from simulation.product.ledger import Fault
@@ -128,6 +129,7 @@ class Run(logging.Handler):
         self.under_way = []  # the names of steps
         self.counts, self.journal = Counter(), []
         self.large_collections = LargeCollections(self)
+        self.statuses = revisions.ShownStatuses()
         self.resources = contextlib.ExitStack()  # the real ones, which end with the run
         self._tasks, self._cuts = {}, Counter()
         self._logged_harms = LoggedHarms(self)
@@ -401,7 +403,8 @@ def undisturbed():
 def outcome_of(run):
     LOGGER.handlers, failure = [run], ""
     try:
-        run.to_the_end()
+        with revisions.saves_are_current(partial(run.world.fail, "a catalog", error=None)):
+            run.to_the_end()
     except SimulationFailed as error:
         failure = str(error)
         if error.__cause__:

@@ -9,6 +9,7 @@ import pytest
 
 from simulation.product import limits
 from simulation.product.client import Refused
+from simulation.product.judge.revisions import ShownStatuses
 from simulation.product.outside import BUCKET
 from simulation.product.plan import Plan
 from simulation.product.run import Run, outcome_of, undisturbed
@@ -111,7 +112,9 @@ class Pool(Run):
         self.allow_time()
         plan = await self.ask("StatorDescribeQuorumLoss")
         await self.ask("StatorRecoverQuorum", PlanId=plan["PlanId"])
-        return {each["Name"] for each in plan["Partitions"]}
+        if SYSTEM in (listed := {each["Name"] for each in plan["Partitions"]}):
+            self.statuses = ShownStatuses()  # The records of some are lost.
+        return listed
 
     async def notes(self):
         while not (shown := (await self.client.command(self.region, "status"))["recoveries"]):

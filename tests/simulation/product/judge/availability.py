@@ -34,7 +34,7 @@ OF_ONE_ZONE = {
 }
 OF_ONE_REGION = ("crash_everything", "lose_majority", "stall_partition", "key_outage", "kms_outage")
 OF_ONE_REGION += ("end_stream_amid_locks", "lose_leader_after_move", "return_amid_repair")
-OF_ONE_REGION += ("delete_primary_amid_locks", "damage_last_copy")
+OF_ONE_REGION += ("delete_primary_amid_locks", "damage_last_copy", "interrupt_a_creation")
 OF_THE_STORE = ("store_outage", "store_cut")
 OF_ALL_LINKS = ("lost packets", "broken connections")
 LOSING_A_NODE = ("lose_node", "lose_disk")

@@ -8,7 +8,12 @@ import pytest
 from simulation.product.items import Schema
 from simulation.product.judge.copies import fault_of_changes, fault_of_deliveries
 from simulation.product.judge.history import could_show
+from simulation.product.judge.revisions import ShownStatuses, saves_are_current
 from simulation.product.ledger import Copy, Expiring, Period, Sighting, Table, Write
+from simulation.promise import PromiseBroken
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.memory import MemoryItemStore
+from support.engine.partition_states import table_of
 
 HERE, THERE = SimpleNamespace(size=1), SimpleNamespace(size=3)
 A, B = Write("a", HERE, 1, 2), Write("b", HERE, 5, 6)
@@ -66,3 +71,34 @@ def test_a_trigger_must_get_what_it_is_owed_in_order(position, right, wrong):
         return not fault_of_deliveries(position, list("abc"), list(found), owed=2)
 
     assert list(filter(is_accepted, right + wrong)) == right
+
+
+class Region:
+    is_lost = False
+    run = SimpleNamespace(recoveries=[])
+
+
+def shown(status, table_id="first"):
+    return {"TableName": "Music", "TableId": table_id, "TableStatus": status}
+
+
+def test_only_an_overlapping_request_or_another_table_may_show_creating_after_active():
+    statuses, eu, us = ShownStatuses(), Region(), Region()
+    statuses.saw(eu, shown("ACTIVE"), 1, 3)
+    statuses.saw(eu, shown("CREATING"), 2, 4)
+    statuses.saw(eu, shown("CREATING", "second"), 5, 6)
+    statuses.saw(us, shown("CREATING"), 5, 6)
+
+    with pytest.raises(PromiseBroken, match="ACTIVE and then CREATING"):
+        statuses.saw(eu, shown("CREATING"), 5, 6)
+
+
+def test_a_save_must_start_from_the_present_record():
+    catalog, failures = Catalog(MemoryItemStore()), []
+    with saves_are_current(failures.append):
+        first = catalog.save(table_of(3))
+        catalog.save(first.changed(owner="red"))
+        assert not failures
+        catalog.save(first.changed(has_guard=True))
+
+    assert len(failures) == 1

@@ -15,6 +15,7 @@ from simulation.product.ledger import Copy, Table
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.promise import PromiseBroken
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 
 DEFINITION = {
     "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
@@ -24,6 +25,8 @@ DEFINITION = {
 VALUES = tables.VIEWS  # They also serve as the names of attributes, and as the values of a tag.
 PAUSE_SECONDS = 0.02, 0.5  # between the first requests, and at most
 TOKEN_SECONDS = 120  # of its ten minutes, since clocks may be wrong
+UNSUPERVISED_SECONDS = 6
+STALL_SECONDS = 12  # until a supervisor leads again, and then longer than a DescribeTable waits
 DELAY_SECONDS = 1.0  # shorter than a node keeps a silent connection
 
 
@@ -267,3 +270,37 @@ async def delay_a_decision(scene):
     if "Item" not in found:
         raise PromiseBroken(f"a cancelled transaction has taken effect: {copy}")
     run.counts["cancelled after a delayed decision"] += 1
+
+
+def _partitions_of(copy):
+    """Return a partition's id for each of the table's replicas."""
+    replicas = [it for each in copy.region.processes("node") for it in each.replicas if it.state]
+    return [it.partition_id for it in replicas if it.state.table.name == copy.table.name]
+
+
+async def _describe_amid_stall(copy, partition_id, seconds):
+    region, until = copy.region, copy.region.run.now + seconds
+    region.stalled.append(partition_id)
+    try:
+        while region.run.now < until:
+            await _send(copy, "DescribeTable", {})
+            await asyncio.sleep(PAUSE_SECONDS[1])
+    finally:
+        region.stalled.remove(partition_id)
+
+
+@fault("pool", causes=("restart",), weight=0.5)
+async def interrupt_a_creation(scene):
+    """Once a new table serves, nobody can read its record. Then it loses its own leader."""
+    run, region = scene.run, scene.pool()
+    copy = Copy(Table(f"table{next(run.numbers)}", None, region, []), region)
+    scene.victims += region.processes()
+    async with scene.within(10):
+        await _insist(copy, "CreateTable", DEFINITION, lambda: None)
+        while len(partitions := _partitions_of(copy)) < 2:  # noqa: ASYNC110
+            await asyncio.sleep(PAUSE_SECONDS[0])
+    with contextlib.ExitStack() as stack:
+        for each in region.processes("supervisor"):
+            stack.enter_context(each.down())
+        await _describe_amid_stall(copy, SYSTEM_PARTITION, UNSUPERVISED_SECONDS)
+    await _describe_amid_stall(copy, partitions[0], STALL_SECONDS)
