@@ -206,6 +206,8 @@ class TableLifecycle:
         # Raises DynamoDBError while this caller may not make this table.
         self.check_creation: Callable[[Table, Caller], None] = lambda _table, _caller: None
         self.owner_of_new: Callable[[str], str | None] = lambda _: None  # by the table's name
+        # By its name, and the owner of its source in the other Region.
+        self.owner_of_replica: Callable[[str, str | None], str | None] = lambda _name, _owner: None
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
         self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may

@@ -34,7 +34,7 @@ class Teams:
         self._records = Records(store, "teams", life.storage_failed)
         # The namespace of the Table object that waits for a table of this name.
         self.waiting_for: Callable[[str], str | None] = lambda _: None
-        life.owner_of_new = self.owner_of_new
+        life.owner_of_new, life.owner_of_replica = self.owner_of_new, self.owner_of_replica
 
     @property
     def namespaces(self) -> dict[str, str]:
@@ -59,6 +59,12 @@ class Teams:
     def owner_of_new(self, name: str) -> str:
         owner = self.owner(name)
         return self._by_prefix(name) if owner is None else owner
+
+    def owner_of_replica(self, name: str, at_source: str | None) -> str:
+        """A prefix must not give a team the items that another owner has in the other Region."""
+        if at_source is None or self.owner(name) is not None:
+            return self.owner_of_new(name)
+        return at_source if at_source in self.namespaces.values() else POOL
 
     def before_undeletion(self, kept: Table, table: Table) -> list[str]:
         """Raise ValidationException for a new name that the table's owner could not create.

@@ -53,6 +53,23 @@ def test_a_new_table_goes_to_its_source_or_its_object_or_else_by_its_prefix(name
 
 
 @pytest.mark.parametrize(
+    "name, at_source, owner",
+    [
+        ("red.a", "blue", "blue"),
+        ("red.a", POOL, POOL),
+        ("red.a", "unknown", POOL),
+        ("red.a", None, "red"),
+        ("red.wanted", POOL, "red"),
+    ],
+)
+def test_a_replica_goes_to_no_team_that_lacks_its_source(name, at_source, owner):
+    teams = successor()
+    teams.waiting_for = {"red.wanted": "red"}.get
+
+    assert teams.owner_of_replica(name, at_source) == owner
+
+
+@pytest.mark.parametrize(
     "name, owner, target, refusal",
     [
         ("red.a", "red", "red.b", None),

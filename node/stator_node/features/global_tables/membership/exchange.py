@@ -4,7 +4,7 @@
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted",
               "keyless"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
-              "invites", "drained"}
+              "invites", "owner", "drained"}
     END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
@@ -159,14 +159,15 @@ class Exchange:
         if not link.knows(message["digest"]) or member.state is State.GONE:
             message["facts"] = agreement.facts
         if joining.is_invited_from_here(agreement, member, self._context.clock.now()):
-            message["invites"] = settings.likeness_of(table)
+            message |= {"invites": settings.likeness_of(table), "owner": table.owner}
         return message
 
     def _answer(self, region: str, name: str, word: Members, items: joining.HasItems) -> Members:
         if "invites" in word and self._context.replica(name, word["to"]) is None:
             agreement = Agreement(word["to"], {})
             agreement.merge(word["facts"])
-            invitation, merged = (name, agreement, word["invites"]), self._specs.merged(name)
+            invitation = name, agreement, word["invites"], word.get("owner")
+            merged = self._specs.merged(name)
             try:
                 if problem := joining.accept(self._context, *invitation, items, merged):
                     return {"end": "later", "why": problem.message, "reason": problem.reason}

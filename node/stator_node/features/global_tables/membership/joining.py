@@ -245,11 +245,13 @@ def accept(
     name: str,
     agreement: Agreement,
     likeness: Members,
+    owner: str | None,
     found: HasItems,
     merged: Container[str],
 ) -> Problem | None:
-    """Accept an invitation, or return why it has to wait. `merged` is as for `items_obstacle`.
+    """Accept an invitation, or return why it has to wait.
 
+    `merged` is as for `items_obstacle`, and `owner` is that of the table that invites.
     Raises DynamoDBError, which ends the invitation unless it is a server's error.
     """
     merges = agreement.get(f"merges:{agreement.own}") is True
@@ -270,6 +272,8 @@ def accept(
         creation = replica_steps.witness_creation if is_witness else replica_steps.creation
         table = context.life.new_table(creation(name, agreement), context.caller)
         table = table.changed(table_id=me.table_id)
+        if not is_witness:
+            table = table.changed(owner=context.life.owner_of_replica(name, owner))
         if attribute := agreement.get("expires_by:"):
             table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
         nodes = context.replicating.node_count()

@@ -54,6 +54,18 @@ def test_an_unreadable_answer_is_not_taken_for_a_missing_table(looks):
 
 
 @in_regions
+async def test_a_replicas_owner_follows_from_that_of_its_source(west, east):
+    await west.create()
+    west.node.life.save(west.table.changed(owner="red"))
+    east.node.life.owner_of_replica = "{} of {}".format
+
+    await west.change("Create", "east")
+    await together(west, east)
+
+    assert east.table.owner == f"{west.table.name} of red"
+
+
+@in_regions
 async def test_a_table_whose_key_is_disabled_gets_no_replica(west, east, south):
     await linked(west)
     await south.create()
