@@ -34,11 +34,9 @@ from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
-from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Members
 from stator_core.model.replicas.marks import NOT_DELETED
 from stator_core.model.tables.encryption import named_key
-from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
@@ -199,7 +197,6 @@ class TableSpecs:
         body, withheld = self._without_losses(wanted.body, desired, claim)
         if present is not None and (is_new or present.owner is None):
             self._take_over(present, claim)
-        self._withdraw_dead_letters(name, claim.namespace)
         wanted = replace(wanted, body=body)
         is_spared = losses.DELETION in withheld
         holder = Holder(
@@ -413,12 +410,6 @@ class TableSpecs:
         else:
             message = f"another namespace has just created table {table.name}"
             raise Refused(HTTPStatus.CONFLICT, "NameInUse", message)
-
-    def _withdraw_dead_letters(self, source: str, owner: str) -> None:
-        """Give the pool the dead letters of another team, before they get items of this owner."""
-        letters = self._catalog.visible(dead_letters.table_name(source))
-        if letters is not None and letters.owner not in (None, POOL, owner):
-            self._set_owner(letters, POOL)
 
     def _set_owner(self, table: Table, owner: str | None) -> None:
         logger.info("the owner of table %s changes from %r to %r", table.name, table.owner, owner)

@@ -4,7 +4,8 @@
                         in the archive: {"version": 1}
 
 Invariant: records go only to a table that was made here, so nobody gets them by taking the name.
-It has its source's own encryption key, so its records are unreadable whenever the items are.
+It has its source's own encryption key, so its records are unreadable whenever the items are. While
+it is a team's, it gets no item of another owner.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import Final, Literal
 from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Json
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.pending import answer_to
@@ -34,9 +36,15 @@ class DeadLetterKeeping:
             self.archived, self.restore, lambda _: {}, adopts_tables=True
         )
 
-    def state(self, source: str) -> Literal["absent", "ready", "full"]:
+    def readable(self, source: str) -> Table | None:
         table = self._own(dead_letters.table_name(source))
-        if table is None or not table.is_served or not self._records[table.name]["is_ready"]:
+        is_ready = table is not None and table.is_served and self._records[table.name]["is_ready"]
+        return table if is_ready else None
+
+    def state(self, source: str, of: Table | None) -> Literal["absent", "ready", "full"]:
+        """Return whether the table takes letters. `of` is as for `make`."""
+        table = self.readable(source)
+        if table is None or _is_anothers(table, of):
             return "absent"
         size = self._role.life.shown(table).size_bytes
         return "full" if size >= dead_letters.TABLE_BYTES_MAX else "ready"
@@ -78,6 +86,8 @@ class DeadLetterKeeping:
             return
         if record is None or record["table_id"] not in (None, table.first_table_id):
             raise ResourceInUseException(f"Somebody else has made a table {name}: delete it")
+        if table.is_served and _is_anothers(table, of):
+            self._role.life.save(table.changed(owner=POOL))
         is_ready = table.status == "ACTIVE"
         if is_ready and table.expires_by is None:
             expiry = {"Enabled": True, "AttributeName": dead_letters.EXPIRES}
@@ -102,3 +112,10 @@ class DeadLetterKeeping:
     def _own(self, name: str) -> Table | None:
         table, record = self._catalog.tables.get(name), self._records.get(name)
         return table if table and record and record["table_id"] == table.first_table_id else None
+
+
+def _is_anothers(letters: Table, source: Table | None) -> bool:
+    """Return whether the dead letters belong to a team that does not own this source."""
+    if source is None or source.owner is None:
+        return False
+    return letters.owner not in (None, POOL, source.owner)

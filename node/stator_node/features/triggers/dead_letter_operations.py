@@ -117,7 +117,7 @@ class DeadLetterOperations:
 
     async def _read(self, trigger: Trigger, body: Json, limit: int) -> tuple[list[Letter], str]:
         """Read a page of letters, but none from a table of that name that somebody else made."""
-        if self._kept.service.definition(trigger).dead_letters == "absent":
+        if not self._kept.service.has_dead_letters(trigger):
             return [], ""
         after = body.get("Marker", "")
         return await self._kept.dead_letters.read(trigger.table_name, trigger.uuid, after, limit)

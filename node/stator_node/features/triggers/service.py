@@ -158,11 +158,14 @@ class TriggerService:
             trigger.settings,
             target and mappings.with_limit(trigger, target),
             trigger.is_enabled,
-            self._dead_letters.state(trigger.table_name),
+            self._dead_letters.state(trigger.table_name, self.last_table_of(trigger)),
             mappings.function_arn(trigger) if "EventSourceArn" in trigger.shown else "",
             self._on_failure_of(trigger),
             bool(target and counts[progress.delivered_to(target.place)]),
         )
+
+    def has_dead_letters(self, trigger: Trigger) -> bool:
+        return self._dead_letters.readable(trigger.table_name) is not None
 
     def table_of(self, trigger: Trigger) -> Table | None:
         table = self._catalog.tables.get(trigger.table_name)
@@ -170,7 +173,7 @@ class TriggerService:
 
     def last_table_of(self, trigger: Trigger) -> Table | None:
         """Return its table even if that is deleted. Its dead letters outlast the stream too."""
-        if (stored := self._records[trigger.uuid].get("table")) is not None:
+        if (stored := self._records.get(trigger.uuid, {}).get("table")) is not None:
             return from_json(stored)
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return self.table_of(trigger) or next(deleted, None)
@@ -247,8 +250,7 @@ class TriggerService:
     def _lacks_key(self, trigger: Trigger) -> bool:
         if not self._catalog.keys_away:
             return False
-        is_stored = trigger.uuid in self.triggers
-        table = self.last_table_of(trigger) if is_stored else self.table_of(trigger)
+        table = self.last_table_of(trigger)
         return table is not None and self._catalog.lacks_key(table)
 
     def _on_failure_of(self, trigger: Trigger) -> Target | None:

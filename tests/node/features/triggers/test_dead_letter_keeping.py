@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.features.triggers import dead_letters
 from stator_core.model.tables.encryption import wanted_name
+from stator_core.model.tables.owner import POOL
 from stator_node.engine.tables import lifecycle
 from support.encryption.any_keys import AnyKeys
 from support.triggers.triggering import (
@@ -43,6 +44,23 @@ async def test_a_table_of_that_name_that_somebody_else_made_gets_no_dead_letter(
     await music.call("DeleteTable", TableName="Music.dead-letters")
     await music.has_taken(2)
     assert len((await music.letters())[0]) == 1
+
+
+@in_one_process
+async def test_dead_letters_are_the_pools_before_they_hold_the_items_of_two_owners(music):
+    life, tables = music.process.life, music.process.catalog.tables
+    life.owner_of_new, music.function.handler = lambda _: "red", poisoned(1, 2)
+    life.save(music.table.changed(owner="red"))
+    await backlog(music, 1, retries=0)
+    await music.until(lambda: music.status.counts["DeadLetters"])
+
+    life.save(music.table.changed(owner="blue"))
+    await asyncio.sleep(3)
+    assert (tables["Music.dead-letters"].owner, len((await music.letters())[0])) == ("red", 1)
+    await music.put(2)
+    await music.until(lambda: music.status.counts["DeadLetters"] == 2)
+
+    assert tables["Music.dead-letters"].owner == POOL
 
 
 @in_one_process
