@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from stator_core.model.feeds.stream_shards import Shards
-from stator_core.model.tables.former import former_of_stream, table_of_stream
+from stator_core.model.tables.former import former_of_stream, former_tables, table_of_stream
+from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
 
 
@@ -19,20 +20,28 @@ def holder_of_policy(deleted: Iterable[Table], name: str, stream_label: str) -> 
     return next((it for it in guarded if table_of_stream(it, stream_label).name == name), None)
 
 
-def holder_of_stream(
+def owner_of_stream(
     living: Table | None, deleted: Iterable[Table], name: str, stream_label: str
-) -> Table | None:
-    """Return the table that has had this stream, among all that have had its name.
+) -> str | None:
+    """Return the owner of the table that has had this stream, or None if no table can have had it.
 
-    They had the name one after another, so it is the first whose last label is not below this one.
+    Tables had the name one after another, so it is the first whose last label is not below this
+    one. But a table that was undeleted twice remembers its earlier times as one, and another may
+    lie between them. Unless both have one owner, the stream is then no team's.
     """
-    by_last_label = {}
+    by_last_label, possible = {}, set()
     for table in (*deleted, living):
         if table is not None:
-            then = former_of_stream(table, stream_label) or table
+            former = former_of_stream(table, stream_label)
+            then = former or table
             if then.name == name and (then.latest_stream_label or "") >= stream_label:
-                by_last_label[then.latest_stream_label or ""] = table
-    return by_last_label[min(by_last_label)] if by_last_label else None
+                by_last_label[then.latest_stream_label or ""] = table.owner or POOL
+                if former is not None and table.undeletions > len(former_tables(table)):
+                    possible.add(table.owner or POOL)
+    if not by_last_label:
+        return None
+    owner = by_last_label[min(by_last_label)]
+    return owner if possible <= {owner} else POOL
 
 
 def names_with_policies(living: Iterable[Table], deleted: Iterable[Table]) -> set[str]:

@@ -36,6 +36,20 @@ def test_a_stream_has_the_owner_of_the_table_that_had_it(label, owner):
     assert lookup.on_stream("GetRecords", stream_arn(STREAMED.arn, label)).owner == owner
 
 
+def test_a_stream_that_either_of_two_owners_may_have_had_is_no_teams():
+    back = table_undeleted(
+        kept(owner="red", latest_stream_label="2019-01-01T00:00:00.000"), STREAMED.name, "id", NOW
+    )
+    back_again = table_undeleted(kept(back), STREAMED.name, "another", NOW + 1)
+    between = kept(owner="blue", latest_stream_label="2020-01-01T00:00:00.000")
+    lookup = TableLookup(
+        {STREAMED.name: back_again}.get, tuple, "1", "r", "r", deleted=lambda: [between]
+    )
+
+    for label, owner in ("2019-01-01T00:00:00.000", POOL), (back.latest_stream_label, "red"):
+        assert lookup.on_stream("GetRecords", stream_arn(STREAMED.arn, label)).owner == owner
+
+
 @pytest.mark.parametrize("is_remote, owner", [(False, None), (True, POOL)])
 def test_what_only_another_region_knows_is_no_teams(is_remote, owner):
     lookup = TableLookup({}.get, tuple, "1", "r", "r", is_remote=is_remote)

@@ -15,7 +15,7 @@ import orjson
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.json_types import Body
-from stator_core.model.feeds.deleted_tables import holder_of_policy, holder_of_stream
+from stator_core.model.feeds.deleted_tables import holder_of_policy, owner_of_stream
 from stator_core.model.policies import context
 from stator_core.model.policies.bindings import bound_text
 from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
@@ -208,9 +208,8 @@ class TableLookup:
         table = holder_of_policy(self.deleted(), name, label) or self.find(name)
         policy = None if table is None else policy_in_force(table, label)
         need = Permission(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
-        if holder := holder_of_stream(self.find(name), self.deleted(), name, label):
-            need.found_owner = holder.owner or POOL
-        elif self.is_remote and table is None:
+        need.found_owner = owner_of_stream(self.find(name), self.deleted(), name, label)
+        if self.is_remote and table is None:
             need.found_owner = POOL
         return need
 
