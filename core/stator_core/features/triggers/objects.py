@@ -35,7 +35,7 @@ def first(mapping: Trigger, owner: str, place: str) -> Trigger:
 
 
 def is_withheld(table: Table, team: str | None) -> bool:
-    """Return whether a team's object must get nothing of a table, which may be deleted."""
+    """Return whether a team's trigger must send nothing more of its table, which may be deleted."""
     return team is not None and table.owner not in (None, team)
 
 
@@ -69,9 +69,12 @@ def following(
 
 
 def _first_label(last: Trigger, table: Table) -> str:
-    """Return the least label after the stream of `last`, and after those before an undeletion."""
+    """Return the least label after the stream of `last`, and after those before an undeletion.
+
+    It is never empty, which is the label of a former table that had no stream.
+    """
     labels = [former.latest_stream_label for former in former_tables(table)]
     if last.table_id == table.table_id:
         labels.append(last.feed.stream_label or "")
     latest = max(labels, default="")
-    return stream_label(moment_of(latest) + 0.001) if latest else ""
+    return stream_label(moment_of(latest) + 0.001 if latest else 0.0)

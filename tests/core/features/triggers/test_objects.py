@@ -10,7 +10,9 @@ from stator_core.features.triggers import mappings, objects
 from stator_core.model.feeds import stream, stream_shards
 from stator_core.model.tables.deleted import deletion_record, table_deleted, table_undeleted
 from stator_core.model.tables.description import next_stream_label, stream_label
+from stator_core.model.tables.former import table_of_stream
 from stator_core.model.tables.table import Fill
+from support.access.kept_tables import kept
 from support.table_bodies import active, create_body
 
 NOW = 1_800_000_000.0
@@ -116,6 +118,17 @@ def test_the_next_tables_trigger_has_the_same_settings_and_comes_later():
     assert new.feed.takes(NEXT.latest_stream_label), "also by a clock that has gone back"
     assert mappings.source_arn(new) == f"{TABLE.arn}/stream/{NEXT.latest_stream_label}"
     assert objects.by_owner([new, mapping(), old]) == {"shop/a": [old, new]}
+
+
+def test_the_trigger_of_an_undeleted_table_is_not_taken_for_one_of_its_former_name():
+    deleted = kept(name="Former", stream=None, latest_stream_label=None)
+    table = table_undeleted(deleted, TABLE.name, "next", NOW).changed(
+        status="ACTIVE", stream=TABLE.stream, latest_stream_label=stream_label(NOW)
+    )
+
+    new = following(mapping(), table)
+
+    assert table_of_stream(table, new.feed.stream_label).name == TABLE.name
 
 
 @pytest.mark.parametrize(
