@@ -1,4 +1,4 @@
-"""Gives the tables, backups, windows and exports of 0.5.0 the owners that it inferred for them.
+"""Gives the tables, backups, windows, exports and triggers of 0.5.0 the owners that it inferred.
 
     holder/TABLE          its "namespace" had the table, whatever the prefixes said
     deleted-by/TABLE_ID   so had this "namespace" a deleted table, and its "name" if that is there
@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from stator_core.features.backups.archive.timelines import OUTDATED_COPY
 from stator_core.features.triggers import dead_letters
 from stator_core.json_types import Json
 from stator_core.model.tables import table as descriptors
@@ -37,6 +38,16 @@ class _Inferred:
     by_id: dict[str, str | None]
     by_name: dict[str, str | None]
     by_prefix: dict[str, str] | None
+    teams: set[str]
+
+    def give(self, record: Json) -> str | None:
+        """Give the "table" of a record its owner. Return that, or None if nothing has changed."""
+        table = descriptors.from_json(record["table"]) if "table" in record else None
+        if table is None or table.owner is not None:
+            return None
+        if (owner := self.owner(table.name, table.table_id)) is not None:
+            record["table"] = descriptors.to_json(table.changed(owner=owner))
+        return owner
 
     def owner(self, name: str, table_id: str) -> str | None:
         if table_id in self.by_id:
@@ -70,10 +81,17 @@ def changes(store: ItemStore) -> Writes:
             revision += 1  # Partitions take it only then, and gateways have it from them.
             yield [descriptor_operation(key, table.changed(owner=owner, revision=revision))]
     for key, stored in (*read(store, b"archive/pins/"), *read(store, b"archive/lines/")):
-        if "table" in stored and (table := descriptors.from_json(stored["table"])).owner is None:
-            if (owner := inferred.owner(table.name, table.table_id)) is not None:
-                owned = descriptors.to_json(table.changed(owner=owner))
-                yield [written(key, stored | {"table": owned})]
+        if (owner := inferred.give(stored)) is not None:
+            if owner != POOL and "note" in stored:  # A team restores from the store's copy too.
+                stored["note"][OUTDATED_COPY] = True
+            yield [written(key, stored)]
+    for key, stored in (*read(store, b"trigger/"), *read(store, b"kept-trigger/")):
+        trigger = stored["record"]["trigger"]
+        namespace = trigger["owner"].partition("/")[0]
+        if lacks_team := namespace in inferred.teams and trigger.get("team") is None:
+            trigger["team"] = namespace
+        if inferred.give(stored["record"]) is not None or lacks_team:
+            yield [written(key, stored)]
     for key, stored in read(store, b"job/"):
         facts = stored["job"]["facts"]
         if stored["job"]["kind"] == "export" and "table_owner" not in facts:
@@ -104,7 +122,7 @@ def _inferred(store: ItemStore, tables: list[Table]) -> _Inferred:
         by_id[table_id] = record["namespace"] if record["namespace"] in known else POOL
         if "name" in record:
             of_deleted[record["name"]] = by_id[table_id]
-    inferred = _Inferred(by_id, of_deleted | by_name, by_prefix)
+    inferred = _Inferred(by_id, of_deleted | by_name, by_prefix, {team for team in known if team})
     for table in tables:
         if table.deletion is None and table.name in by_name:
             by_id[table.table_id] = by_name[table.name]

@@ -7,12 +7,15 @@ bucket never write or remove each other's objects.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.features.backups.archive.unsure_times import Spans
 from stator_core.model.tables.table import Table
 from stator_core.records import Record
+
+# In the note of a retained point whose copy in the store lacks its owner.
+OUTDATED_COPY: Final = "outdated_copy"
 
 
 class Moment(NamedTuple):

@@ -255,9 +255,12 @@ class ArchiveManager:
         for line in list(self._record.timelines.values()):
             if line.table.table_id == table.table_id:
                 self._record.change_timeline(line.name, table=line.table.changed(owner=table.owner))
+        if table.owner is None:
+            return
         for point in list(self._record.retained_points.values()):
             if point.table.table_id == table.table_id and point.table.owner is None:
-                self._points.update(replace(point, table=point.table.changed(owner=table.owner)))
+                self._points.give(point.name, table.owner)
+                self._tidy(point.moment.timeline)
 
     async def before_deletion(self, table: Table) -> None:
         """Wait until no retained point needs the table's partitions, and end its timeline."""

@@ -11,7 +11,7 @@ import logging
 from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.archive.timelines import OUTDATED_COPY, RetainedPoint
 from stator_core.features.backups.evidence import point_of_job, point_released
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, Objects
@@ -54,8 +54,11 @@ class RetainedPoints:
         self._record.save_retained_point(point)
         self.waiting[point.name] = point
 
-    def update(self, point: RetainedPoint) -> None:
-        """Replace a point's record. Its copy in the store follows when it is next verified."""
+    def give(self, name: str, owner: str) -> None:
+        """Record a point's owner. Its copy in the store follows with the next `sweep`."""
+        point = self._record.retained_points[name]
+        note = point.note | {OUTDATED_COPY: True}
+        point = replace(point, table=point.table.changed(owner=owner), note=note)
         self._record.save_retained_point(point)
         if point.name in self.waiting:
             self.waiting[point.name] = point
@@ -99,13 +102,7 @@ class RetainedPoints:
                 raise error.__cause__ from None
             whole = point  # A missing key proves nothing about the objects.
         async with self._copying:
-            if self._is_current(point) and point.moment.timeline in self._record.timelines:
-                await self._archive.put(
-                    objects.retained_point_name(whole), objects.encode_retained_point(whole)
-                )
-            if self._is_current(point):
-                self._record.save_retained_point(whole)
-                self._settle(point.name)
+            await self._copy(point, whole)
         return True
 
     async def check_backups(self) -> None:
@@ -116,7 +113,7 @@ class RetainedPoints:
                 await self.verify(point)
 
     async def sweep(self, now: int) -> bool:
-        """Delete the copies of released points, and adopt those that another manager has left.
+        """Bring the store's copies up to date, and adopt those that another manager has left.
 
         Returns whether removal may go ahead: every copy in the store is on record, and there is no
         sign of another archive manager. Raises as `find_retained_points` does.
@@ -133,7 +130,22 @@ class RetainedPoints:
                     return False
                 await remove_objects(self._archive, [copy], evidence)
                 self._record.forget_copy(copy)
+            for point in list(self._record.retained_points.values()) if is_alone else ():
+                if point.whole_at and OUTDATED_COPY in point.note:
+                    await self._copy(point, point)
         return is_alone
+
+    async def _copy(self, point: RetainedPoint, whole: RetainedPoint) -> None:
+        """Replace a point by its whole form, first in the store, unless it has changed."""
+        note = {key: value for key, value in whole.note.items() if key != OUTDATED_COPY}
+        whole = replace(whole, note=note)
+        if self._is_current(point) and point.moment.timeline in self._record.timelines:
+            await self._archive.put(
+                objects.retained_point_name(whole), objects.encode_retained_point(whole)
+            )
+        if self._is_current(point):
+            self._record.save_retained_point(whole)
+            self._settle(point.name)
 
     def _is_current(self, point: RetainedPoint) -> bool:
         """Return whether the point has not been released, failed or replaced since it was read."""

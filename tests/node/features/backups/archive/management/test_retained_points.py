@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
@@ -66,6 +67,19 @@ async def test_a_point_is_not_whole_before_the_store_has_its_copy(it):
         await it.points.verify(POINT)
 
     assert it.record.retained_points["backup"].whole_at == 0
+
+
+@in_virtual_time
+async def test_a_whole_points_new_owner_reaches_its_copy(it):
+    await it.points.verify(POINT)
+    it.points.are_found = True
+
+    it.points.give(POINT.name, "red")
+    await it.points.sweep(1)
+
+    name = objects.retained_point_name(POINT)
+    copy = objects.read_retained_point(name, await it.archive.get(name))
+    assert (copy.table.owner, copy) == ("red", it.record.retained_points[POINT.name])
 
 
 @in_virtual_time
