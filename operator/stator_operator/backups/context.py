@@ -2,17 +2,18 @@
 
 Whatever keeps a supervisor from doing what is asked is raised as Blocked. ApiError goes through.
 A pool is named as the object names it, so perhaps as NAMESPACE/NAME. Every request to a pool of
-another namespace passes `ask`, which refuses it unless the object's table is the team's. And `run`
-tells the pool to find only the team's backups.
+another namespace passes `ask`, which refuses it unless the table that it needs is the team's. And
+`run` tells the pool to find only the team's backups.
 """
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from collections.abc import AsyncIterator, Iterator
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 
+from stator_core.model.tables.arn import parse_dated_arn
 from stator_core.model.tables.owner import FOR_TEAM
 from stator_operator import naming
 from stator_operator.backups.outcome import Blocked
@@ -49,6 +50,14 @@ class ReconcileContext:
     observer: TableObserver
     namespace: str
     table_name: str = ""
+    needs_table: bool = True
+
+    def of_remains(self) -> ReconcileContext:
+        """Return the context for a backup or a trigger, which the supervisor judges by its owner.
+
+        It does not matter who has the table's name or its prefix by now.
+        """
+        return replace(self, needs_table=False)
 
     @property
     def _api(self) -> KubernetesApi:
@@ -96,15 +105,18 @@ class ReconcileContext:
     async def find_pool(self, pool: str) -> Object | None:
         return await self.observer.sharing.pool(naming.referenced_pool(pool, self.namespace))
 
-    async def any_pool(self, pool: str) -> Object:
-        """Return a pool, if this namespace may use the object's table in it."""
+    async def any_pool(self, pool: str, *sources: str) -> Object:
+        """Return a pool, if this namespace may use the object's table and its sources in it."""
         body = await self.find_pool(pool)
         if body is None or is_ending(body):
             namespace, name = naming.referenced_pool(pool, self.namespace)
             raise Blocked("PoolUnknown", f"namespace {namespace} has no StoragePool {name}")
         if self.is_shared(pool):
             async with self._blocking(pool):
-                await self.observer.sharing.check(body, self.namespace, self.table_name)
+                if self.needs_table:
+                    await self.observer.sharing.check(body, self.namespace, self.table_name)
+                for name in sources if self.needs_table else (self.table_name, *sources):
+                    shares_of(body).check_remains(self.namespace, name)
         return body
 
     def team(self, pool: Object) -> Team | None:
@@ -166,7 +178,7 @@ class ReconcileContext:
 
     async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
         if self.is_shared(pool):
-            await self.any_pool(pool)
+            await self.any_pool(pool, *_sources(body or {}))
         address = await self.observer.supervisor(*naming.referenced_pool(pool, self.namespace))
         if address is None:
             raise await self._supervisor_away(pool)
@@ -215,3 +227,11 @@ class ReconcileContext:
         if (finalizer in present) != holds:
             wanted = [*present, finalizer] if holds else [it for it in present if it != finalizer]
             await self._api.merge_if_unchanged(body, {"metadata": {"finalizers": wanted}})
+
+
+def _sources(request: Object) -> Iterator[str]:
+    """Yield the tables whose backups or windows a request names."""
+    if "SourceTableName" in request:
+        yield request["SourceTableName"]
+    if arn := parse_dated_arn(request.get("BackupArn") or "", "backup"):
+        yield arn.table_name

@@ -60,6 +60,8 @@ class BackupReconcile(ObjectReconcile):
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
         now, kind = self.wall(), body["kind"]
         known = backup_plan.from_annotation(body) if kind == "Backup" else Outcome()
+        if kind == "Backup" and backup_plan.arn_of(facts.after(body, known, now)):
+            context = context.of_remains()
         if is_ending(body):
             await _let_go(context, facts.after(body, known, now))
             return None

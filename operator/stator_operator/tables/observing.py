@@ -124,7 +124,9 @@ class TableObserver:
                 lodgers = await self._others(supervisor, table.table_name)
         refusal = None
         try:
-            if pool is not None and _may_be_anothers(table, pool, entry):
+            if pool is not None and table.is_ending and entry and entry.description is None:
+                shares_of(pool).check_remains(table.namespace, table.table_name)
+            elif pool is not None and _may_be_anothers(table, pool, entry):
                 await self.sharing.check(pool, table.namespace, table.table_name)
         except NotAllowed as error:
             entry, refusal = None, Waiting(error.reason, error.message)

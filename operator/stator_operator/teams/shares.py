@@ -127,6 +127,15 @@ class Shares:
             text = f"in this pool, the table name {table_name} belongs to namespace {owner}"
             raise NotAllowed("NameInUse", f"{text}: {remedy}")
 
+    def check_remains(self, namespace: str, table_name: str) -> None:
+        """Raise NotAllowed unless it may ask for the backups and triggers of this name.
+
+        Those outlive their table and its prefix, and the supervisor finds only the team's own.
+        """
+        self.team(namespace)
+        if table_name in self.owners:  # The pool may have made a team's table its audit's.
+            self.check(namespace, table_name)
+
     def is_released(self, namespace: str, table_name: str) -> bool:
         return not self.released.isdisjoint((namespace, f"{namespace}/{table_name}"))
 

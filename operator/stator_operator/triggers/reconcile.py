@@ -44,6 +44,7 @@ class TriggerReconcile(ObjectReconcile):
         if is_ending(body):
             return None
         pool = await self._pool_of(context, body)
+        context = context.of_remains()
         its_pool = await context.any_pool(pool)
         targets, flaw = {}, None
         try:
@@ -124,8 +125,8 @@ class TriggerReconcile(ObjectReconcile):
         return was_deleted is False if body is None else was_deleted is True
 
     async def _is_withdrawn(self, namespace: str, pool: str, table_name: str) -> bool:
-        """Return whether the pool no longer lets a team's Trigger read its table."""
-        context = ReconcileContext(self.observer, namespace, table_name)
+        """Return whether the pool no longer lets a team have this Trigger."""
+        context = ReconcileContext(self.observer, namespace, table_name).of_remains()
         try:
             if context.is_shared(pool):
                 await context.any_pool(pool)

@@ -17,7 +17,8 @@ from shared_pool import (
     team,
     with_two_teams,
 )
-from stator_core.errors import ValidationException
+from stator_core.errors import TableNotFoundException, ValidationException
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.teams.shares import NotAllowed
@@ -325,13 +326,10 @@ async def test_a_reused_prefix_and_name_reach_nothing_of_the_former_team(kept, r
     recovery = {"enabled": True, "recoveryPeriodInDays": 7}
     await red.table("red.a", **DELETE, pointInTimeRecovery=recovery)
     await kept.cluster.execute("PutItem", TableName="red.a", Item=ITEM)
-    await kept.cluster.execute("CreateTable", **create_body(TableName="red.a.dead-letters"))
     arn, table_id = await red.backup("red.a"), kept.cluster.catalog.tables["red.a"].table_id
     await red.delete("Table", "red.a")
-    assert owners(kept) == {"red.a.dead-letters": "red"}
     set_teams(kept, team("red", tablePrefix="new."), team("blue", tablePrefix="red."))
     await blue.table("red.a")
-    assert owners(kept) == {"red.a": "blue", "red.a.dead-letters": ""}
 
     for source in {"backupArn": arn}, {"tableName": "red.a", "tableId": table_id}:
         spec = {"pool": SHARED, "source": source}
@@ -343,6 +341,63 @@ async def test_a_reused_prefix_and_name_reach_nothing_of_the_former_team(kept, r
     forged = {"table_id": table_id, "StatorTeam": "blue"}
     await kept.supervisor.ask(None, "DELETE", "/v1/backups/red.a", forged)
     await kept.client("DescribeBackup", BackupArn=arn)
+
+
+@with_two_teams
+async def test_a_restore_is_told_nothing_of_anothers_tables_and_finds_its_own_among_them(
+    kept, red, blue
+):
+    recovery = {"enabled": True, "recoveryPeriodInDays": 7}
+    await red.table("red.backed-up", **DELETE)
+    await red.backup("red.backed-up")
+    await red.delete("Table", "red.backed-up")
+    await red.table("red.a", **DELETE, pointInTimeRecovery=recovery)
+    await red.backup("red.a")
+    table_id = kept.cluster.catalog.tables["red.a"].table_id
+    await red.delete("Table", "red.a")
+    set_teams(kept, team("red", tablePrefix="new."), team("blue", tablePrefix="red."))
+    await blue.table("red.a")
+
+    for name in ("red.backed-up", "red.absent"):
+        spec = {"pool": SHARED, "source": {"tableName": name}}
+        assert await blue.apply("Restore", f"{name}2", "Feasible", **spec) == "Refused"
+        said = condition_of(blue.get("Restore", f"{name}2"), "Feasible")["message"]
+        assert said.endswith(f"Table not found: {name}")
+    spec = {"pool": SHARED, "source": {"tableName": "red.a"}}
+    assert await blue.apply("Restore", "red.b", "Feasible", **spec) == "Refused"
+    assert table_id not in str(blue.get("Restore", "red.b"))
+    assert await red.apply("Restore", "new.a", "Feasible", **spec) == "Feasible"
+
+
+@with_two_teams
+async def test_a_team_deletes_its_backups_whoever_has_their_name_or_prefix(kept, red, blue):
+    await red.table("red.a", **DELETE)
+    await red.table("red.b", **DELETE, backupsDeletionPolicy="Delete")
+    await red.backup("red.a", **DELETE)
+    await red.backup("red.b")
+    set_teams(kept, team("red", tablePrefix="new."), team("blue", tablePrefix="red."))
+
+    await red.delete("Table", "red.a")
+    await blue.table("red.a")
+    await red.delete("Backup", "red.a")
+    await red.delete("Table", "red.b")
+
+    assert (await kept.client("ListBackups"))["BackupSummaries"] == []
+    asked = {"TableName": "red.a", "BackupName": "one", "StatorTeam": "red"}
+    with pytest.raises(TableNotFoundException):
+        await kept.client("StatorCreateBackup", **asked)
+
+
+@with_two_teams
+async def test_a_teams_table_that_became_the_audit_is_no_source_of_its_restores(kept, red, blue):
+    await red.table("red.a", pointInTimeRecovery={"enabled": True, "recoveryPeriodInDays": 7})
+    arn = await red.backup("red.a")
+
+    set_teams(kept, team("red"), audit={"table": "red.a"})
+
+    for source in {"backupArn": arn}, {"tableName": "red.a"}:
+        spec = {"pool": SHARED, "source": source}
+        assert await red.apply("Restore", "red.b", "Feasible", **spec) == "NameInUse"
 
 
 @with_two_teams

@@ -442,7 +442,7 @@ async def test_a_teams_trigger_uses_its_own_namespace_and_pauses_while_it_is_wit
     shop.put_secret(b"the pool's")
     shop.put("Service", spec=SERVICE, metadata={"name": "handler", "namespace": "red"})
     blue.put("Trigger", "Music", {"pool": SHARED}, **trigger_spec())
-    assert await blue.look("Trigger", "Music") == "PrefixMismatch"
+    assert await blue.look("Trigger", "Music") == "TableUnknown"
     for spec, reason in (
         ({"header": HEADER}, "SecretUnusable"),
         ({"target": {"url": QUEUE}}, "TargetNotAllowed"),
@@ -476,6 +476,28 @@ async def test_a_teams_trigger_uses_its_own_namespace_and_pauses_while_it_is_wit
     await kept.triggers.remove_orphans(NAMESPACE, POOL)
     await asyncio.sleep(3)
     assert shop.left == []
+
+
+@pytest.mark.long
+@in_a_shop
+async def test_a_teams_deleted_table_is_sent_to_its_end_though_another_has_its_name(shop):
+    kept, red, blue = shop.kept, Namespace(shop.kept, "red"), Namespace(shop.kept, "blue")
+    set_teams(kept, team("red", tablePrefix="Mu"))
+    await red.table("Music", streamSpecification=STREAM, deletionPolicy="Delete")
+    shop.put("Service", spec=SERVICE, metadata={"name": "handler", "namespace": "red"})
+    assert await red.apply("Trigger", "Music", **trigger_spec(suspend=True)) == "Accepted"
+    await shop.write(1)
+    await red.delete("Table", "Music")
+    set_teams(kept, team("red"), team("blue", tablePrefix="Mu"))
+    await blue.table("Music", streamSpecification=STREAM)
+    await shop.write(2)
+
+    assert await red.apply("Trigger", "Music", **trigger_spec()) == "TableUnknown"
+    await kept.triggers.remove_orphans(NAMESPACE, POOL)
+    await asyncio.sleep(3)
+
+    await shop.music.has_taken(1)
+    assert "red/Music" in shop.music.kept.functions
 
 
 async def sending_existing_items(shop):

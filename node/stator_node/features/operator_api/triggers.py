@@ -189,7 +189,7 @@ class OperatorTriggers:
 
     def _visible(self, members: Members) -> Table | None:
         table = self._catalog.visible(members["table"])
-        return None if table is None or objects.is_withheld(table, members.get("team")) else table
+        return table if table is not None and members.get("team") in (None, table.owner) else None
 
     def _table(self, members: Members) -> Table:
         name, table = members["table"], self._visible(members)

@@ -219,9 +219,10 @@ async def give_table(music, owner):
 
 @in_one_process
 async def test_a_team_gets_no_trigger_for_anothers_table_neither_first_nor_next(music):
-    await give_table(music, "blue")
-    with pytest.raises(Refused, match="has no table"):
-        await put(music, team="shop")
+    for owner in (None, "blue"):
+        await give_table(music, owner)
+        with pytest.raises(Refused, match="has no table"):
+            await put(music, team="shop")
     await give_table(music, "shop")
     old = await put(music, team="shop")
 

@@ -11,8 +11,9 @@ from stator_core.errors import (
 )
 from stator_core.features.backups.archive.timelines import RetainedPoint, Window
 from stator_core.features.backups.requests import backup, recovery, restore
-from stator_core.features.backups.requests.members import invalid, only
+from stator_core.features.backups.requests.members import invalid, not_found, only
 from stator_core.json_types import Members
+from stator_core.model.tables.owner import FOR_TEAM, is_found
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
@@ -29,7 +30,7 @@ from stator_node.interfaces import Caller
 
 SHAPE = Structure(
     "StatorInput",
-    dict.fromkeys(("TableName", "ClientToken", "SourceTableId"), STRING)
+    dict.fromkeys(("TableName", "ClientToken", "SourceTableId", FOR_TEAM), STRING)
     | dict.fromkeys(("DryRun", "FullSpeed"), BOOLEAN),
 )
 TOKEN_CHARACTERS_MAX = 255
@@ -144,6 +145,9 @@ class StatorOperations:
             raise ServiceUnavailable("The backup of this ClientToken is being made: ask again.")
         made = next((each for each in self._backups.all() if each.pin.note["token"] == token), None)
         if made is None:
+            table = self._context.catalog.tables.get(names[0])
+            if table is not None and not is_found(table.owner, body):
+                raise not_found(table.name)
             self._making.add(token)
             try:
                 made = await self._backups.make(*names, token)
@@ -185,13 +189,18 @@ class StatorOperations:
         check(body, SHAPE)
         return {"Restore": progress(self._restores.cancel(read_table_name(body)))}
 
+    async def _table_anywhere(
+        self, team: str | None, name: str, table_id: str | None, seconds: float | None
+    ) -> Source:
+        return await Sources(self._context, team).table_anywhere(name, table_id, seconds)
+
     async def _source(self, body: Members, caller: Caller) -> Source:
         if "BackupArn" not in body:
             name, seconds = restore.parse_to_point(body, caller.account, caller.region)
-            desired = name, body.get("SourceTableId"), seconds
+            desired = body.get(FOR_TEAM), name, body.get("SourceTableId"), seconds
             if remote := await self._restores.in_another_region(body, caller):
                 return remote
-            found = await self._lookups.result(self._sources.table_anywhere, *desired)
+            found = await self._lookups.result(self._table_anywhere, *desired)
             return self._sources.renewed(found) if seconds is None else found
         if any(body.get(name, False) is not False for name in restore.POINT):
             raise invalid("Give either BackupArn, or a source table and a time")

@@ -57,11 +57,13 @@ def in_window(table: Table, window: Window | None, seconds: float | None) -> Sou
 class Sources:
     """Finds the sources of restores.
 
-    Methods raise DynamoDBError where a restore is not feasible, and StoreFailed.
+    Methods raise DynamoDBError where a restore is not feasible, and StoreFailed. With a `team`, the
+    search for a name passes over the tables of other owners, so no refusal tells of them.
     """
 
-    def __init__(self, context: BackupContext) -> None:
+    def __init__(self, context: BackupContext, team: str | None = None) -> None:
         self._context = context
+        self._team = team
         self._reader = context.reader
 
     async def own(self, find: Callable[[], Source], waited: float = 0.0) -> Source:
@@ -131,7 +133,7 @@ class Sources:
     async def table_anywhere(
         self, name: str, table_id: str | None, seconds: float | None
     ) -> Source:
-        own, began = self._context.catalog.tables.get(name), self._context.clock.monotonic()
+        own, began = self._living(name), self._context.clock.monotonic()
         if own is not None and table_id in (None, own.table_id):
             await self._refresh(own, seconds)
         find_own = partial(self._in_own_window, name, seconds, by_rules=False)
@@ -172,7 +174,7 @@ class Sources:
         found = [
             (table, window)
             for table in self._context.catalog.tables.values()
-            if _is_meant(table, name, table_id)
+            if self._is_meant(table, name, table_id)
             and (window := self._context.archive_manager.window(table))
         ]
         fed, now = {window.timeline for _, window in found}, self._context.clock.now()
@@ -180,7 +182,7 @@ class Sources:
             if (
                 timeline.days
                 and timeline.name not in fed
-                and _is_meant(timeline.table, name, table_id)
+                and self._is_meant(timeline.table, name, table_id)
             ):
                 try:
                     if window := await self._reader.dated_window(timeline, now):
@@ -230,7 +232,7 @@ class Sources:
                 f"The latest state of {name} is the backup {source.backup_arn}: give that as "
                 f"BackupArn. {choice} RestoreDateTime"
             )
-        own = self._context.catalog.tables.get(name)
+        own = self._living(name)
         if table_id is None and own is not None and not own.is_being_filled:
             member = "RestoreDateTime" if own.table_id == key else f"SourceTableId {key}"
             raise ValidationException(
@@ -239,7 +241,7 @@ class Sources:
             )
         for timeline in (await self._reader.timelines())[0] if unreadable else ():
             is_later = timeline.days and timeline.earliest > source.moment.stamp
-            if is_later and _is_meant(timeline.table, name, table_id):
+            if is_later and self._is_meant(timeline.table, name, table_id):
                 _refuse_unreadable(unreadable[::-1], f" {choice} RestoreDateTime.")
         return source
 
@@ -253,7 +255,8 @@ class Sources:
             it for it in self._context.archive_manager.retained_points.values() if it.whole_at
         )
         points.sort(key=lambda each: each.moment.stamp)
-        return backup.among(it for it in points if _is_meant(it.table, name, table_id)), unreadable
+        meant = (point for point in points if self._is_meant(point.table, name, table_id))
+        return backup.among(meant), unreadable
 
     async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:
         """Return the latest state of a deleted table, which is its SYSTEM backup."""
@@ -269,12 +272,20 @@ class Sources:
             )
         _refuse_unreadable(unreadable)
         timelines, _ = await self._reader.timelines()
-        if any(each.days and _is_meant(each.table, name, table_id) for each in timelines):
+        if any(each.days and self._is_meant(each.table, name, table_id) for each in timelines):
             raise TableNotFoundException(
                 f"Table not found: {name}. Its recovery is on, but the archive has no full copy of "
                 "it yet. If its cluster still runs, wait until that shows a restorable time"
             )
         raise TableNotFoundException(f"Table not found: {name}")
+
+    def _living(self, name: str) -> Table | None:
+        table = self._context.catalog.tables.get(name)
+        return table if table is not None and self._is_meant(table, name, None) else None
+
+    def _is_meant(self, table: Table, name: str | None, table_id: str | None) -> bool:
+        is_named = name in (None, table.name) and table_id in (None, table.table_id)
+        return is_named and self._team in (None, table.owner)
 
     async def _checked(self, source: Source) -> Source:
         try:
@@ -286,10 +297,6 @@ class Sources:
 
 def _needs_end(window: Window | None, seconds: float | None) -> bool:
     return window is not None and (seconds is None or seconds > recovery.times_of(window)[1])
-
-
-def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:
-    return name in (None, table.name) and table_id in (None, table.table_id)
 
 
 def _refuse_unreadable(reasons: list[str], hint: str = "") -> None:
