@@ -21,7 +21,8 @@ def claim(revision, **more):
 class FakeOperator:
     """What an operator does, with objects in memory: takes up what clients ask for."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, namespace: str = "") -> None:
+        self._namespace = namespace
         self._address = f"http://127.0.0.1:{port}/v1/"
         self._ending = threading.Event()
         self._thread = threading.Thread(target=self._run)
@@ -43,7 +44,8 @@ class FakeOperator:
 
     def put(self, name: str, **more: str) -> None:
         """The object of a table as it is now."""
-        spec = self.objects[name] | {"claim": claim(self.objects[name]["generation"])}
+        spec = self.objects[name]
+        spec = spec | {"claim": claim(spec["generation"], namespace=self._namespace)}
         self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **spec, **more)
 
     def _run(self) -> None:

@@ -118,11 +118,10 @@ def test_a_storage_quota_holds_without_a_supervisor_and_ends_by_expiry(pods: Pod
             return "ValidationException" in str(error) and "quota.storage" in str(error)
         return False
 
-    with FakeOperator(pods.operator_port) as operator:
+    with FakeOperator(pods.operator_port, namespace="red") as operator:
         create_music(client)
         expiry = {"Enabled": True, "AttributeName": "ends"}
         client.update_time_to_live(TableName="Music", TimeToLiveSpecification=expiry)
-        operator.ask("PUT", "teams", Mus="red")
         operator.ask("PUT", "quotas", bytes={"red": 50_000}, exempt=[])
     item = {"pk": {"S": "large"}, "text": {"S": "x" * 60_000}, "ends": {"S": "not yet, but later"}}
     surely(lambda: client.put_item(TableName="Music", Item=item))
