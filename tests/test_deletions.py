@@ -112,8 +112,8 @@ def test_every_allowed_place_still_takes_its_step():
 MISTAKES = [
     ("table", "catalog.save(table.changed(status='DELETING'))"),
     ("table", "from status import table_deleting as begin"),
-    ("table's record", "self._catalog.remove(table.name)"),
-    ("recorded deletion", "self._record.deleted[identifier] = table_id"),
+    ("table's record", "self._catalog.remove_deleted(table)"),
+    ("recorded deletion", "self._record.gone = more"),
     ("index", "catalog.save(table_status.without_index(table, name))"),
     ("request", "life.carry_out('DeleteTable', body, caller)"),
     ("request", "life.drop(table, deletion_requested(table, 'a client'))"),

@@ -198,8 +198,7 @@ class SmallCluster:
         """The supervisor, and what a gateway has of it."""
         parts = self.catalog, self.view, clock, CONFIGURATION
         self.supervisor = Supervisor(self.leadership, *parts)
-        describe, archive = self.supervisor.descriptions.is_acknowledged, self.object_store.archive
-        partitions = ClusterPartitions(self.view, describe, clock)
+        partitions, archive = ClusterPartitions(self.view, clock), self.object_store.archive
         self.archive_manager = ArchiveManager(
             self.store, self.catalog, partitions, archive, clock, probes=True
         )

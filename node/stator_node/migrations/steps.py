@@ -16,6 +16,7 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "deleted feeds": "stator_node.migrations.deleted_feeds:changes",
     "unmet encryption": "stator_node.migrations.unmet_encryption:changes",
     "table descriptors": "stator_node.migrations.catalog:changes",
+    "half deleted tables": "stator_node.migrations.half_deleted:changes",
     "functions": "stator_node.migrations.feature_records:functions",
     "alarm actions": "stator_node.migrations.feature_records:alarm_actions",
     "attribute lists": "stator_node.migrations.feature_records:attribute_lists",

@@ -13,7 +13,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import recoveries
-from stator_node.engine.supervisor.deleted_tables import awaits_partitions, is_half_created
+from stator_node.engine.supervisor.deleted_tables import awaits_partitions
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import AWAIT_QUESTION, SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -82,13 +82,13 @@ def cluster_control(
     )
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     life = table_lifecycle(settings, catalog, work, clock)
-    life.is_half_created = partial(is_half_created, view)
     life.awaits_partitions = partial(awaits_partitions, catalog, view)
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
     role.at_start(partial(_reconcile, role))  # before any port is opened
     role.before_undeletion.append(work.check_undeletion)
+    role.before_purge = supervisor.deleted_tables.words.check_purge
     for feature in features.all:
         feature.cluster_control(role, data)
     role.check_operations()

@@ -163,6 +163,8 @@ class ControlRole(Role):
         # Each gets a kept table and the table that it is to become. It raises DynamoDBError to
         # refuse that, and otherwise returns sentences for the answer's Notes.
         self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []
+        # Asks partitions that have not given their word. Raises DynamoDBError to refuse a purge.
+        self.before_purge: Callable[[Table], Awaitable[None]] | None = None
         # Gives an unsaved table a new timeline, and recovery for so many days. None: no archive.
         self.with_recovery: Callable[[Table, int], Table] | None = None
         # Returns when a table's last complete check ended, and its result.

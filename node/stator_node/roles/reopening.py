@@ -13,7 +13,8 @@ import logging
 from collections.abc import Awaitable, Callable
 
 from stator_node.api.http.connection_server import Sockets
-from stator_node.engine.tables.lifecycle import LOOK_SECONDS, SETTLING_SECONDS_AFTER, Keys
+from stator_node.engine.tables.keys import Keys
+from stator_node.engine.tables.lifecycle import LOOK_SECONDS, SETTLING_SECONDS_AFTER
 from stator_node.roles.settings import LocalSettings
 
 logger = logging.getLogger(__name__)

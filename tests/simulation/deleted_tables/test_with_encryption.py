@@ -11,7 +11,6 @@ from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINITION, INDEXED, KEYS
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.tables import TableRules, even_ranges
-from stator_node.engine.tables.missing_keys import PATIENCE_SECONDS
 
 pytestmark = pytest.mark.long
 
@@ -83,10 +82,9 @@ def test_a_deletion_ends_with_one_replica_locked_and_one_lost(tmp_path):
         for each in (locked, lost):
             each.crash()
         await asyncio.sleep(5)
-        await pool.ask("DeleteTable", "Music")
-        await asyncio.sleep(PATIENCE_SECONDS + 2)  # Now its leaders are to close the stream.
-
         lost.lose()
+
+        await pool.ask("DeleteTable", "Music")
 
         await pool.until_kept()
 
@@ -197,9 +195,11 @@ def test_a_deletion_just_after_a_start_without_the_key_leaves_all_that_was_archi
         await pool.delete()
 
         archive.after = usual
-        (last,) = (await pool.ask("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
-        source = {"BackupArn": last["BackupArn"], "SSESpecificationOverride": {"Enabled": False}}
-        await pool.ask("RestoreTableFromBackup", TargetTableName="Copy", **source)
+        source = {"SourceTableName": "Music", "UseLatestRestorableTime": True, "ClientToken": "t"}
+        source |= {"TargetTableName": "Copy", "SSESpecificationOverride": {"Enabled": False}}
+        await pool.until("stator purge", "StatorListDeletedTables")
+        await pool.ask("StatorPurgeTable", "Music")
+        await pool.ask("StatorRestore", **source)
         await pool.active("Copy")
         assert await pool.keys("Copy") == [*KEYS, "later"]
 

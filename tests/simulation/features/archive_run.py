@@ -106,7 +106,7 @@ class ArchiveRun:
 
     def _keep(self, node, catalog, view, supervisor):
         self.tables = catalog.tables
-        partitions = ClusterPartitions(view, supervisor.descriptions.is_acknowledged, node.time)
+        partitions = ClusterPartitions(view, node.time)
         self.archive_manager = ArchiveManager(node.disk, catalog, partitions, self.store, node.time)
         self.archive_manager.shared.interval = Interval(self.world.random.choice((0.2, 0.5)))
         node.loop.create_task(self.archive_manager.run())

@@ -53,12 +53,10 @@ LIMITS = (
 )
 ALWAYS = {"key_wait_seconds": 0}  # A start would wait in real time, so it fails and is repeated.
 ALWAYS |= {"bucket_items": 1}  # so that scrubs remember small partitions too
-ALWAYS |= {"away_seconds": 20}  # A deletion would wait for a lost node longer than a run lasts.
 ENGINE, FEATURES = "stator_node.engine", "stator_node.features"
 # What each name sets. A module that imports a constant by its name must be listed too.
 CONSTANTS = {
     "key_wait_seconds": [f"{FEATURES}.encryption.encrypted_folder.START_SECONDS"],
-    "away_seconds": [f"{ENGINE}.transactions.deleted_tables.AWAY_SECONDS_MAX"],
     "bucket_items": [f"{ENGINE}.replicas.scrub_sums.memories.BUCKET_ITEMS_MIN"],
     "files_from_bytes": [f"{ENGINE}.ingestion.file_sinks.TABLE_BYTES_MIN"],
     "run_bytes": [f"{ENGINE}.ingestion.file_sinks.RUN_BYTES"],

@@ -290,7 +290,29 @@ FIXES = {
             ),
         ],
     ),
-    # No release had the following ones. They show that triggers and restores are really judged.
+    # No release had the following ones. They show that those features are really judged.
+    "collection-awaits-no-backup": Fix(
+        "a deleted table is not restored|a deleted table shows a wrong item",
+        ("few steps", "one process", "no regions", "recovery", ">delete_table", "kept_seconds"),
+        [
+            (
+                "tables/lifecycle.py",
+                "awaited_partitions(kept) or last_backup",
+                "awaited_partitions(kept)",
+            )
+        ],
+    ),
+    "collection-tears-a-transaction": Fix(
+        "serial|shows a wrong item",
+        (*POOL, ">delete_primary_amid_locks", "kept_seconds"),
+        [
+            (
+                "supervisor/partition_words.py",
+                "if not (lacking := deletion.ranges_without_word(deleted, self._held(deleted))):",
+                "if True:",
+            )
+        ],
+    ),
     "trigger-awaits-no-parent": Fix(
         "a trigger",
         (

@@ -86,7 +86,7 @@ def test_nodes_become_ready_although_a_table_was_deleted_after_its_key():
     outcome = simulate(Plan(1, (3,), ("encryption",), {}, (Step("destroy_key", 7299),)))
 
     assert outcome.failure == ""
-    assert "are not told of its deletion" in str(outcome.journal)
+    assert outcome.counts["keyless table purged"] == 1
 
 
 @pytest.mark.long
@@ -99,11 +99,11 @@ def test_a_replica_keeps_every_promise_through_a_start_without_its_regions():
 
 
 @pytest.mark.long
-def test_a_table_that_is_deleted_after_its_key_leaves_a_system_backup():
+def test_a_table_that_is_deleted_after_its_key_leaves_its_recovery_window():
     outcome = simulate(Plan(1, (1,), ("encryption", "recovery"), {}, (Step("destroy_key", 7299),)))
 
     assert outcome.failure == ""
-    assert outcome.counts["keyless table backed up"] == 1
+    assert outcome.counts["keyless table archived"] == 1
 
 
 @pytest.mark.long

@@ -59,7 +59,7 @@ class ScriptedArchive:
 
     def __init__(self, owner="owner", *, probes=False):
         self.tables, self.archive, self.clock = {"Music": music()}, MemoryBucket(), SetClock()
-        self.disk, self.reported, self.asked, self.closed = MemoryItemStore(), {}, [], []
+        self.disk, self.reported, self.asked, self.deleted = MemoryItemStore(), {}, [], {}
         self.is_silent = self.is_unable = self.is_stopped = False
         self.records_until = int
         self.nodes_owner, self._cursors, self._probes = "", {}, probes
@@ -101,9 +101,6 @@ class ScriptedArchive:
     def check_able(self):
         if self.is_unable:
             raise ServiceUnavailable("a node is silent")
-
-    async def close(self, table):
-        self.closed.append(table.name)
 
     async def checkpoint(self, _table, above):
         stamp = max(self.shared.now(), above + 1)

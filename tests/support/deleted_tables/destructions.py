@@ -19,30 +19,36 @@ GUARDED = {
         (
             "evidence/tables table_dropped",
             "tables/lifecycle drop purge",
-            *("supervisor/recoveries _end_vanished", "quorum_recovery/catalog _keep_without_name"),
-            "supervisor/deleted_tables _destroy_partitions",
+            "quorum_recovery/catalog _keep_without_name",
         ),
         (
             # These only propose it. `TableLifecycle.save` refuses what they return.
             *("tables/delete_table apply", "membership/membership _parted"),
             "membership/strong described",
             # These go on with a deletion that the catalog or a partition has on record.
-            *("model/tables/deleted", "table_work delete", "migrations/deleted_feeds changes"),
+            *("model/tables/deleted", "tables/lifecycle _delete"),
+            *("migrations/deleted_feeds changes", "migrations/half_deleted"),
             "cluster_client/catalog_copy as_deleted",  # for a view, which stores nothing
         ),
     ),
     "table's record": Guarded(
-        r"\w*catalog\.remove|\w*\.(save|remove)_deleted|\w*work\.(purge|remove_index)",
-        ("tables/lifecycle purge", "supervisor/deleted_tables _destroy_partitions"),
+        r"\w*\.(save|remove)_deleted|\w*work\.(purge|remove_index)",
         (
-            *("tables/lifecycle _step resume", "table_work delete purge"),
-            *("local/streams _trim", "supervisor/deleted_tables round"),
+            "tables/lifecycle purge",
+            "supervisor/deleted_tables _destroy_partitions",
+            "supervisor/recoveries _remove_vanished",
+        ),
+        (
+            *("tables/lifecycle _step _delete resume", "table_work purge"),
+            *("local/streams _trim", "timeline_maintenance save"),
         ),
     ),
     "recorded deletion": Guarded(  # An entry there becomes the evidence `DeletionRecorded`.
-        r"\w*record\.deleted",
+        r"\w*record\.gone|\w*\._record_gone",
+        ("supervisor/deleted_tables _destroy_partitions",),
         others=(
-            "supervisor/supervisor _execute _table_id _left_over _forget",
+            "supervisor/supervisor __init__ _execute _left_over _record_gone _note_index_gone",
+            "supervisor/deleted_tables __init__",
             "supervisor/recoveries take_over",
         ),
     ),
@@ -50,7 +56,7 @@ GUARDED = {
         r"'deletion begun'|(\w*\.)?(index_removed|without_index|_with_new_indexes)",
         others=(
             *("model/tables/status", "tables/index_updates updated_indexes"),
-            *("table_work remove_index", "supervisor/deleted_tables round"),
+            "table_work remove_index",
             "quorum_recovery/fills restarted restarted_kept _refilled",  # to fill it again
             "templates/changes _at_rest",  # only to compare
         ),
@@ -64,7 +70,7 @@ GUARDED = {
             *("tables/lifecycle", "jobs/table_backups operations _delete", "jobs/operations"),
             *("authorization/backups", "authorization/replicas", "authorization/tables"),
             "authorization/copies",
-            *("strict/executor", "change_requests _said", "deleted_tables/operations purge"),
+            *("strict/executor", "change_requests _said", "deleted_tables/operations _purge"),
             # These pass on a person's request.
             *("cli/backups/actions", "views/backups delete"),
             *("views/overview delete", "operator_api/backups delete_of", "table_specs _deletion"),
@@ -93,7 +99,7 @@ GUARDED = {
             *("queued_store delete_range", "rocksdb _delete", "overwritten delete_range"),
             *("encryption/store delete_range", "replicas/owned_data"),
             # These follow a recorded deletion, a committed entry, or a confirmed recovery.
-            *("local/table_work _delete_identifier delete", "local/streams _delete_trimmed"),
+            *("local/table_work _delete_identifier close", "local/streams _delete_trimmed"),
             "replicas/applying _note_change_of_state _without_expiries forget",
             "replicas/lifecycle _clear_destroyed child_refused delete_data",
             "quorum_recovery/steps _promote take",
@@ -107,7 +113,7 @@ GUARDED = {
     ),
     "backup": Guarded(
         r"\w*\.((remove|forget)_retained_point|drop_point)|\w*points\.remove",
-        ("archive_manager drop_point", "table_backups _drop"),
+        ("archive_manager drop_point", "table_backups drop"),
         (
             *("archive_manager release", "retained_points remove"),
             "record_recovery _compare_retained_points",
@@ -127,7 +133,7 @@ GUARDED = {
             *("tables/change_handler _delete_object _take_up", "tables/writing _carry_out"),
             # Other methods of that name.
             *("placement/planner _plan_tables", "supervisor/supervisor _execute"),
-            *("tables/lifecycle _delete _policy_deletion", "storage/write_batches"),
+            *("tables/lifecycle _policy_deletion", "storage/write_batches"),
             *("accounts/operations", "migration/actions _forget", "cloudwatch/service"),
             *("console/items/bulk", "views/many_items", "triggers/dead_letter_operations"),
             *("operator_api/requests __init__", "operator_api/tables", "operator_api/triggers"),

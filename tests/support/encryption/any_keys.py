@@ -1,6 +1,6 @@
 """Tables' keys for a server in memory whose test is not about the keys themselves."""
 
-from stator_node.engine.tables.lifecycle import Keys
+from stator_node.engine.tables.keys import Keys
 
 
 class AnyKeys(Keys):

@@ -46,7 +46,8 @@ class SurveyedPool:
             reasons=(),
             lacking_copies=SimpleNamespace(seconds=None),
         )
-        self.overview = PoolOverview(self.view, supervisor, Catalog(MemoryItemStore()), self.clock)
+        self.catalog = Catalog(MemoryItemStore())
+        self.overview = PoolOverview(self.view, supervisor, self.catalog, self.clock)
 
     def hold(self, table, descriptor) -> None:
         """Its members report it, and the first leads."""

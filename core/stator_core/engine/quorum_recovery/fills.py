@@ -97,7 +97,8 @@ def restarted_kept(
     if is_emptied or table.identifier not in covered:
         notes.add(table.name + OF_DELETED, "it lacks a partition, so it cannot be undeleted")
         is_lost = is_emptied or table.deletion.is_partly_lost
-        return table.changed(deletion=replace(table.deletion, is_partly_lost=is_lost))
+        # A last backup of emptied partitions would hide what the archive has of the table.
+        return table.unarchived().changed(deletion=replace(table.deletion, is_partly_lost=is_lost))
     doubtful = [
         each.name
         for each in table.global_indexes

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Container
 from dataclasses import dataclass
 from typing import Final
 
@@ -44,10 +44,13 @@ class Choice:
         """Return whether this living table was undeleted from the one that is named."""
         return living.status != "DELETING" and any(map(self.matches, former_tables(living)[-1:]))
 
-    def among(self, tables: Collection[Table], why_none: str = "") -> Table:
+    def among(
+        self, tables: Collection[Table], why_none: str = "", stuck: Container[int] = ()
+    ) -> Table:
         """Return the kept table, of all living and deleted ones. Each refusal names the choices.
 
         A table counts from its DeleteTable on, or an older namesake would be taken in its place.
+        It is returned with its name only if its identifier is among `stuck`.
         """
         named = [each for each in tables if each.name == self.table_name and each.is_kept]
         found = [*filter(self.matches, named)]
@@ -67,7 +70,7 @@ class Choice:
                 f"{self._fate(tables)} {others or '`stator undelete` lists the kept tables.'} "
                 + _RESTORE
             )
-        if found[0].status != DELETED:
+        if found[0].status != DELETED and found[0].identifier not in stuck:
             raise ResourceInUseException(
                 f"Table {self.table_name} is still being deleted. Try again when DescribeTable no "
                 "longer finds it; `stator cluster status` says what a deletion waits for."
@@ -120,7 +123,8 @@ def _choice(body: Members, violations: Violations) -> Choice:
     return choice
 
 
-def summary(kept: Table, statistics: TableStatistics) -> Members:
+def summary(kept: Table, statistics: TableStatistics, waits_for: str | None) -> Members:
+    """`waits_for` says what keeps it from being collected when its period is over."""
     assert kept.deletion is not None
     return {
         "TableName": kept.name,
@@ -131,4 +135,5 @@ def summary(kept: Table, statistics: TableStatistics) -> Members:
         "Unfinished": kept.deletion.is_unfinished,
         "ItemCount": statistics.item_count,
         "SizeBytes": statistics.size_bytes,
+        **({} if waits_for is None else {"WaitsFor": waits_for}),
     }

@@ -66,8 +66,8 @@ def notes(kept: Table, table: Table) -> Iterator[str]:
     assert kept.deletion is not None
     if kept.deletion.is_unfinished:
         yield (
-            "The restore, import or copy that filled it never finished, so it may lack items. It "
-            "is CREATING until its indexes have all that it holds."
+            "The restore, import or copy that filled it never finished, so it may lack items. Its "
+            "indexes are filled with what it holds."
         )
     if kept.deletion.was_replica:
         yield (
@@ -94,9 +94,14 @@ def notes(kept: Table, table: Table) -> Iterator[str]:
         yield f"Its resource policy now names {table.name}."
 
 
-def recovery_note(days: int, *, has_archive: bool) -> str:
+def recovery_note(kept: Table, days: int, *, has_archive: bool) -> str:
     if not has_archive:
         return "Point-in-time recovery was on. It stays off, because there is no archive now."
+    if kept.archive_timeline is not None:
+        return (
+            "Point-in-time recovery goes on in its old window, because the archive does not have "
+            "all of the deleted table yet. The deletion may have left no SYSTEM backup."
+        )
     return (
         f"Point-in-time recovery is on again, with a period of {days} days that begins now. The "
         "SYSTEM backup of its deletion stays."

@@ -1,4 +1,8 @@
-"""The evidence on which a kept table loses its items for good."""
+"""The evidence on which a kept table is collected, and so loses its items for good.
+
+Only a person's request is enough by itself. Any other also needs the word of each partition, and
+the last backup (`TableLifecycle.why_not_collected`).
+"""
 
 from __future__ import annotations
 
@@ -44,6 +48,19 @@ def period_over(kept: Table, now: float) -> PeriodOver | None:
     if deletion is None or deletion.kept_until is None or now < deletion.kept_until:
         return None
     return PeriodOver(kept.table_id, deletion.kept_until - deletion.time)
+
+
+@dataclass(frozen=True, slots=True)
+class NoPeriod(PurgeEvidence):
+    @property
+    def reason(self) -> str:
+        return "it was deleted with a period of 0"
+
+
+def no_period(kept: Table) -> NoPeriod | None:
+    deletion = kept.deletion
+    is_due = deletion is not None and deletion.kept_until == deletion.time
+    return NoPeriod(kept.table_id) if is_due else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,37 +5,34 @@ The planner's `DeleteStray` is such evidence too.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass
 
 from stator_core.evidence import Evidence
-from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 
 
 @dataclass(frozen=True, slots=True)
 class DeletionRecorded(Evidence):
-    first_table_id: str
+    identifier: int
 
     @property
     def reason(self) -> str:
-        return "the deletion of its table or index is on record, and its items are not kept"
+        return "its table is collected, or the deletion of its index is on record"
 
 
 def deletion_recorded(
-    identifier: int, table: Table | None, deleted_id: str | None
+    identifier: int, table: Table | None, gone: Container[int]
 ) -> DeletionRecorded | None:
-    """Return the evidence if the deletion of a table or index is on record.
+    """Return the evidence if a record says that the partitions of a table or index are to go.
 
-    `table` is the catalog's table that has this identifier, or an index with it.
-
-    `deleted_id` is what the supervisor recorded at the end of that identifier's deletion.
+    `table` is the catalog's table that has this identifier, or an index with it. `gone` are the
+    identifiers that the supervisor has recorded as gone for good.
     """
     if table is None:
-        return None if deleted_id is None else DeletionRecorded(deleted_id)
+        return DeletionRecorded(identifier) if identifier in gone else None
     dropped = (each.identifier for each in table.global_indexes if each.status == "DELETING")
-    if identifier in dropped or (table.status in ("DELETING", DELETED) and not table.is_kept):
-        return DeletionRecorded(table.first_table_id)
-    return None
+    return DeletionRecorded(identifier) if identifier in dropped else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -112,9 +112,9 @@ def table_dropped(present: Table, last: Table, evidence: DropEvidence) -> Table:
 
 
 def deletion_of(present: Table, evidence: DropEvidence, now: float, kept_seconds: int) -> Deletion:
-    """Return the record of a table's deletion. Only a table that can hold items is kept."""
-    is_kept = kept_seconds and _is_for_clients(present) and present.partitions_on_creation
-    kept_until = now + kept_seconds if is_kept else None
+    """Return the record of a table's deletion. One that cannot hold items has a period of 0."""
+    has_period = _is_for_clients(present) and present.partitions_on_creation
+    kept_until = now + kept_seconds if has_period else now
     return deletion_record(present, now, evidence.cause, evidence.reason, kept_until)
 
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from stator_core.evidence import Evidence
 from stator_core.limits import STREAM_RETENTION_SECONDS
@@ -12,6 +13,8 @@ from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.table import Table
+
+TABLES_MAX: Final = 1_000  # that are collected, and keep partitions for their streams
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,3 +52,16 @@ def streams_expired(
     else:
         has_ended = now - deleted_at >= STREAM_RETENTION_SECONDS
     return StreamsEnded(table, "its streams have expired") if has_ended else None
+
+
+def streams_over_bound(collected: Sequence[Table], empty: Container[int]) -> list[StreamsEnded]:
+    """Return the evidence for the tables beyond `TABLES_MAX`, since each costs every node memory.
+
+    Those whose feeds are `empty` go first, and then the ones that were deleted first.
+    """
+
+    def order(table: Table) -> tuple[bool, float]:
+        return table.identifier not in empty, table.deletion.time if table.deletion else 0.0
+
+    how = f"{len(collected):,} deleted tables had streams left, and the limit is {TABLES_MAX:,}"
+    return [StreamsEnded(each, how) for each in sorted(collected, key=order)[:-TABLES_MAX]]

@@ -144,11 +144,11 @@ def described(shards: Shards, partition_id: int, table: Table, stamp: int) -> Sh
 
 
 def is_ending(shards: Shards, table: Table) -> bool:
-    """Return whether this description closes the open shard, or begins the table's deletion."""
+    """Return whether this description closes the open shard."""
     present = open_shard(shards)
     if present is None:
         return False
-    return _open_label(table) != present.label or table.status == "DELETING"
+    return _open_label(table) != present.label
 
 
 def _open_label(table: Table) -> str | None:

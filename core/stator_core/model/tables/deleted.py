@@ -1,13 +1,14 @@
-"""The states of a deleted table, and the way back.
+"""The states of a deleted table, and the way back. Each step is one write to the catalog.
 
-    DELETING -> DELETED, kept -> DELETED, with only its streams -> gone
+    DELETING -> DELETED, kept -> DELETED, collected, with only its streams -> no record
                      `-> CREATING -> ACTIVE
 
-A DELETED table has given up its name, and no client sees it. While it is *kept* it has its items,
-indexes, policies and key, but nothing acts on its settings. Undeleting makes a new table, with a
-new TableId, of the same identifiers, so no item moves.
+A DELETED table has given up its name, and no client sees it. Every table is *kept* first, if only
+for a period of 0. It then has its items, indexes, policies and key, but nothing acts on its
+settings. Undeleting makes a new table, with a new TableId, of the same identifiers, so no item
+moves.
 
-Invariant: a purge is recorded before any item goes, and a purged table is never undeleted.
+Invariant: no item goes before the record that collects its table, and that record is final.
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ from stator_core.model.tables.description import next_stream_label
 from stator_core.model.tables.former import arn_with_name, former_tables
 from stator_core.model.tables.replication import PARTED_BY_LEAVING
 from stator_core.model.tables.status import DELETED
-from stator_core.model.tables.table import Fill, Table
+from stator_core.model.tables.table import Fill, Index, Table
 
 
 def deletion_record(
-    table: Table, now: float, cause: Cause, reason: str, kept_until: float | None
+    table: Table, now: float, cause: Cause, reason: str, kept_until: float
 ) -> Deletion:
     """Record a living table's deletion, with the settings that the deletion ends."""
     return Deletion(
@@ -46,19 +47,20 @@ def deletion_record(
 
 
 def table_deleted(table: Table) -> Table:
-    """Return a table once it has given up its name. Its streams end, and nothing expires."""
+    """Return a table once it has given up its name. Its streams end, and nothing expires.
+
+    It goes on feeding the archive until its last backup is whole.
+    """
     assert table.status == "DELETING"
-    deleted = table.with_stream_only().changed(status=DELETED, change_under_way=None)
-    if table.is_kept:
-        return deleted.changed(replication=None)
-    return deleted.changed(global_indexes=(), stream=None, time_to_live=None)
+    triggers = tuple(each for each in table.triggers if each.stream_label is not None)
+    return table.changed(status=DELETED, change_under_way=None, replication=None, triggers=triggers)
 
 
 def table_purged(table: Table) -> Table:
-    """Return a kept table whose items and indexes are to go. Its streams last as before."""
+    """Return a kept table as collected: its items and indexes are to go, and its streams stay."""
     assert table.status == DELETED
     assert table.deletion is not None
-    return table.changed(
+    return table.unarchived().changed(
         deletion=replace(table.deletion, kept_until=None),
         global_indexes=tuple(replace(each, status="DELETING") for each in table.global_indexes),
     )
@@ -70,6 +72,7 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
     assert kept.is_kept
     assert kept.deletion is not None
     last_label = kept.latest_stream_label or ""
+    is_unfinished = kept.deletion.is_unfinished
     return kept.changed(
         name=name,
         table_id=table_id,
@@ -81,12 +84,22 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         else kept.latest_stream_label,
         time_to_live=None,
         triggers=tuple(trigger.ended_with(last_label) for trigger in kept.triggers),
-        # It gets no more items, but its partitions may have to fill its indexes before it serves.
-        fill=Fill(is_done=True) if kept.deletion.is_unfinished else None,
+        # A job may have deferred the indexes. A local one has no status that could say so.
+        fill=Fill(is_done=True) if is_unfinished and kept.local_indexes else None,
+        global_indexes=tuple(
+            _backfilled(each) if is_unfinished else each for each in kept.global_indexes
+        ),
         parted=PARTED_BY_LEAVING if kept.deletion.was_replica else kept.parted,
         deletion=None,
         undeletion=Undeletion(kept.undeletions + 1, kept.first_table_id, _former(kept, now)),
     )
+
+
+def _backfilled(index: Index) -> Index:
+    """Return an index that came with its table as one that is filled while the table serves."""
+    if index.status == "DELETING" or index.backfilling is not None:
+        return index
+    return replace(index, status="CREATING", backfilling=True)
 
 
 def may_be_renamed(kept: Table, now: float) -> bool:

@@ -19,8 +19,8 @@ class Deletion(Record):
     time: float
     cause: Cause
     reason: str
-    kept_until: float | None = None  # None: its items are not kept, or their purge has begun
-    is_unfinished: bool = False  # A restore, import or copy had not given it all its items.
+    kept_until: float | None = None  # None: it is collected
+    is_unfinished: bool = False  # A restore, import or copy was filling it, so it has not served.
     # The deletion ends these three before the table is kept.
     recovery_days: int = 0
     was_replica: bool = False

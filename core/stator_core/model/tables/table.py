@@ -428,11 +428,6 @@ class Table(Record):
         """Return a copy whose changes are not archived."""
         return replace(self, archive_timeline=None, recovery_days=0)
 
-    def with_stream_only(self) -> Table:
-        """Return a copy for a deleted table, whose feed stays for its stream and triggers."""
-        triggers = tuple(each for each in self.triggers if each.stream_label is not None)
-        return replace(self.unarchived(), triggers=triggers)
-
 
 def _names_in(index: Index) -> frozenset[str]:
     names = [*index.key_schema.names, *index.projection.non_key_attributes]

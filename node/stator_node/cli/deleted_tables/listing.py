@@ -46,4 +46,10 @@ def _listing(tables: list[Json]) -> str:
         for each in tables
     ]
     head = "TABLE ID DELETED KEPT-UNTIL ITEMS SIZE REASON"
-    return table_text(head, rows) or "No deleted table is kept.\n"
+    waiting = "".join(
+        f"{each['TableName']} ({each['TableId']}) stays also after that time, while "
+        f"{printable(each['WaitsFor'])}.\n"
+        for each in tables
+        if "WaitsFor" in each
+    )
+    return (table_text(head, rows) or "No deleted table is kept.\n") + waiting

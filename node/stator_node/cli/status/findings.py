@@ -53,10 +53,12 @@ def _storage_line(pool: Json) -> str:
         return "one process, with one copy of the data"
     nodes = [each for each in pool["Nodes"] if each["State"] != "REMOVED"]
     answering = sum(each["Answers"] for each in nodes)
+    tables = counted(pool["TableCount"], "table")
+    if deleted := pool.get("DeletedTableCount"):
+        tables += f" and {deleted:,} deleted"
     return (
         f"{answering} of {counted(len(nodes), 'node')} up in {counted(len(_zones(pool)), 'zone')}; "
-        f"{counted(pool['TableCount'], 'table')}, {counted(pool['PartitionCount'], 'partition')}, "
-        f"{size(pool['SizeBytes'])}"
+        f"{tables}, {counted(pool['PartitionCount'], 'partition')}, {size(pool['SizeBytes'])}"
     )
 
 
@@ -73,7 +75,7 @@ def _of_storage(pool: Json) -> Iterator[Finding]:
     if pool["Replicated"]:
         yield from _of_nodes(pool)
         yield from _of_partitions(pool)
-        yield from (finding("SupervisorWaits", each) for each in pool["Reasons"])
+    yield from (finding("SupervisorWaits", each) for each in pool.get("Reasons", ()))
 
 
 def _of_nodes(pool: Json) -> Iterator[Finding]:

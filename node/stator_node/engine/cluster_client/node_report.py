@@ -74,6 +74,7 @@ class NodeReport(Record):
     resources: dict[str, float | str] = field(default_factory=dict)  # `resource_use.py`
     rebuilding: tuple[int, ...] = ()  # the partitions whose replicas get or await a snapshot
     empty: tuple[EmptyReplica, ...] = ()
+    sealed: tuple[int, ...] = ()  # the identifiers of the tables that have a seal there
     transactions: WaitingLocks = WaitingLocks()
     format_level: int = 0  # the newest that it supports
     stored_format_level: int = 0  # of its directory

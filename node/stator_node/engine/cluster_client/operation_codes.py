@@ -23,7 +23,7 @@ class OperationCode(IntEnum):
     ABORT = 12
     FATE = 13
     READ_TOGETHER = 14
-    IS_SETTLED = 15
+    AWAITED_TABLES = 15
     WRITE_ONCE = 16  # its body: `transactions/remembered_writes.py`
     IS_INDEXED = 21  # these three: `jobs/item_sinks.py`
     LOAD = 22
@@ -35,6 +35,7 @@ class OperationCode(IntEnum):
     ARCHIVE_CUT = 28  # with 52 and 53: `archive/node_requests.py`
     REPLICATE = 29  # with 54 and 55: `global_tables/node_requests.py`
     JOURNAL = 30  # its body: `replication/region_log_client.py`
+    SEAL = 31  # `replicas/seals.py`
     SNAPSHOT_CHUNK = 32
     REPORT = 33
     CREATE_PARTITION = 34

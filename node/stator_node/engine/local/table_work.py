@@ -23,7 +23,6 @@ from stator_core.model.formats.transaction_format import MEMO, REGION_LOG, TOMBS
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
-from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node import machine, periodic
@@ -65,29 +64,29 @@ class LocalTableWork:
     async def activate(self, table: Table) -> None:
         self._catalog.save(table_status.table_active(table))
 
-    async def delete(self, table: Table) -> None:
+    async def close(self, table: Table) -> None:
         self._catalog.withdraw(table.name)
         await self._executor.commit.drain()
-        # Even a kept table needs no index by expiry, because it comes back without time to live.
+        # It needs no index by expiry, because it comes back without time to live.
         self._executor.store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
-        if not table.is_kept:
-            self._delete_items(table)
-        if table.is_kept or self._has_feed(table):
-            self._catalog.save_deleted(table_deleted(table).changed(replication=None))
-        else:
-            self._catalog.remove(table.name)
+
+    def awaited_partitions(self, _table: Table) -> str | None:
+        """One process has no locks, and no partitions to wait for."""
+        return None
 
     @periodic.timer
     def purge(self, table: Table) -> None:
         """Each start repeats this while the streams last, so nothing is deleted twice."""
         try:
-            if any(self._has_entries(*each) for it in _identifiers(table) for each in _ranges(it)):
-                self._delete_items(table)
-                self._executor.store.sync()
-            else:
-                self._counter.forget(table)
+            ranges = (each for identifier in _identifiers(table) for each in _ranges(identifier))
+            if has_items := any(self._has_entries(*each) for each in ranges):
+                for identifier in _identifiers(table):
+                    self._delete_identifier(identifier)
+            self._counter.forget(table)
             if not self._has_feed(table):
                 self._catalog.remove_deleted(table)
+            elif has_items:
+                self._executor.store.sync()
         except StorageFailed as error:
             logger.error("the purge of table %s waits for storage: %s", table.name, error)
             self.storage_failed(error)
@@ -95,11 +94,6 @@ class LocalTableWork:
 
     def _has_feed(self, table: Table) -> bool:
         return self._catalog.feeds is not None and self._catalog.feeds.has_feed(table)
-
-    def _delete_items(self, table: Table) -> None:
-        for identifier in _identifiers(table):
-            self._delete_identifier(identifier)
-        self._counter.forget(table)
 
     async def remove_index(self, table: Table, index: Index) -> None:
         await self._executor.commit.drain()

@@ -47,10 +47,10 @@ from stator_node.engine.cluster_client.reported_replica import Scrubbed
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying, are_writes
-from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.confirmed_reads import PendingReads
 from stator_node.engine.replicas.context import ReplicaContext, ReplicaParts
 from stator_node.engine.replicas.proposing import Proposing
+from stator_node.engine.replicas.timing.arrival import Arrival
 from stator_node.engine.storage.log_store import LogStore, ReplicaRecord, replica_operation
 from stator_node.interfaces import Operation, StorageFailed
 from stator_node.pending import Pending

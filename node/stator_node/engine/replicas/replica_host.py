@@ -46,6 +46,7 @@ from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
 from stator_node.engine.replicas.outbox import Outbox
 from stator_node.engine.replicas.rebuilding import DamagedReplicas, SnapshotRequests
 from stator_node.engine.replicas.registration import check_free
+from stator_node.engine.replicas.seals import Seals
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
@@ -101,6 +102,7 @@ class ReplicaHost(Host):
         self.node_id = links.hello.sender_id
         self.partitions = {}
         self.keys = None
+        self.seals = Seals(store, sync, links)
         self.on_changed = lambda _: None
         self.on_diverged = lambda _: None
         self.on_feed_changed = lambda _: None
@@ -367,6 +369,8 @@ class ReplicaHost(Host):
             if not self.lifecycle.may_begin(partition_id, decoded.receiver):
                 return
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
+        if self.seals.revisions and self.seals.shuts_out(hosted.state, node_id):
+            return
         self._peer_nodes[partition_id][decoded.sender] = node_id
         if hosted.replica_id == decoded.receiver:
             if self.ticks.is_asleep:

@@ -29,7 +29,6 @@ from stator_core.model.formats.entry_format import decode_writes, read_header
 from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.disk_reads import background
-from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_held, delete_owned
@@ -44,6 +43,7 @@ from stator_node.engine.replicas.snapshot_parts import (
     without_checksum,
 )
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.replicas.timing.arrival import Arrival
 from stator_node.engine.storage.staged_files.entry_files import table_file_of
 from stator_node.engine.storage.staged_files.staging import Place, TableFile
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER

@@ -29,7 +29,6 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import size_of
-from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
@@ -45,6 +44,7 @@ from stator_node.engine.replicas.snapshot_transfer import (
     content_of,
     send_snapshot,
 )
+from stator_node.engine.replicas.timing.arrival import Arrival
 from stator_node.engine.storage.log_store import ended_record, replica_operation
 from stator_node.engine.storage.worker.range_walks import RangeJob
 from stator_node.interfaces import StorageDamaged, StorageFailed

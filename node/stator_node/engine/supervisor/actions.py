@@ -76,7 +76,7 @@ class ClusterActions:
 
     async def delete(self, action: DeletePartition, evidence: DeletionRecorded) -> bool:
         """Have every node destroy its replica, unless that belongs to another table."""
-        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": evidence.first_table_id})
+        body = orjson.dumps({"replica_id": ANY_REPLICA, "identifier": evidence.identifier})
         # The planner does not see a replica without a state, and later nothing shows whose it was.
         with_empty = [
             node.node_id

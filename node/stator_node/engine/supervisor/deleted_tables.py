@@ -1,110 +1,135 @@
-"""Follows deleted tables until nothing is left of them, and checks one before it is undeleted.
+"""Follows collected tables until nothing is left of them, and checks one before it is undeleted.
 
-A purge removes the items, then the indexes' partitions. Once the streams have ended, the table's
-own partitions go, and then its record. Usually the leaders trim the shards. Without the table's key
-or a majority there is no leader, so the streams' age decides. Invariant: a missing key alone
-removes no stream, because the key may return.
+Its indexes' partitions go at once, and its leaders delete the items. When its streams have ended,
+its identifiers are recorded as gone, which destroys each replica whenever it appears. Usually the
+leaders trim the shards. Without the table's key or a majority there is no leader, so the streams'
+age decides. Invariant: a missing key alone removes no stream, because the key may return.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Iterable, Iterator
+
+import orjson
 
 from stator_core.engine.partitions.descriptor import gaps_between
 from stator_core.engine.placement.types import Reason
-from stator_core.engine.quorum_recovery.survey import deletion_needs_partitions
 from stator_core.errors import ResourceInUseException
-from stator_core.model.feeds.ended_streams import StreamsEnded, streams_expired, streams_trimmed
+from stator_core.model.feeds import ended_streams
+from stator_core.model.feeds.ended_streams import StreamsEnded
 from stator_core.model.tables.deletion_stage import Stage, stage_of
-from stator_core.model.tables.status import DELETED, DELETED_MARK, without_index
+from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.model.tables.table import Table
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.transactions.deleted_tables import WAITS_FOR_NODES
+from stator_node.engine.supervisor.partition_words import ANSWER_SECONDS, UNDELETED, PartitionWords
+from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
+from stator_node.engine.tables.lifecycle import NO_LAST_BACKUP
 
 logger = logging.getLogger(__name__)
 
-NO_REPLICA = (
-    "its deletion waits for a partition that no answering node holds;"
-    " start its nodes, or run `stator recover` if they are lost for good"
-)
 AWAITED = (
     "transactions on other tables wait for it, and it has no leader;"
     " bring its key or its nodes back, or give it up with `stator purge`"
 )
-UNDELETED = "its partitions were undeleted, which the control store has lost; undelete it again"
 
 
 class DeletedTables:
     """The tables of `Catalog.deleted`, during one supervisor's time as the leader."""
 
-    def __init__(self, catalog: Catalog, view: ClusterView) -> None:
+    def __init__(
+        self, catalog: Catalog, view: ClusterView, record_gone: Callable[[Iterable[int]], None]
+    ) -> None:
         self._catalog = catalog
         self._view = view
-        self._seen_at: dict[int, float] = {}  # for deletions that have no recorded time
+        self._record_gone = record_gone
+        self.words = PartitionWords(catalog, view)
 
-    def round(self, gone: Container[int], now: float) -> None:
-        """`gone` has the tables and indexes of which no partition is left. Raises StorageFailed."""
-        catalog = self._catalog
-        for identifier, table in tuple(catalog.deleted.items()):
-            if removed := [it.name for it in table.global_indexes if it.identifier in gone]:
-                for name in removed:
-                    table = without_index(table, name)
-                catalog.save_deleted(table)
-            if table.global_indexes or table.is_kept:
+    def round(self, now: float) -> None:
+        """Raises StorageFailed."""
+        streaming = []
+        for table in tuple(self._catalog.deleted.values()):
+            if table.is_kept:
                 continue
-            if table.status == DELETED and (ended := self._ended(table, now)):
-                self._destroy_partitions(ended)
-            elif table.status == "DELETING" and identifier in gone:
-                catalog.remove_deleted(table)
-                self._seen_at.pop(identifier, None)
+            if ended := self._ended(table, now):
+                self._destroy_partitions(ended, logging.DEBUG)
+            else:
+                streaming.append(table)
+        if len(streaming) > ended_streams.TABLES_MAX:
+            empty = {each.identifier for each in streaming if self._has_no_records(each)}
+            for ended in ended_streams.streams_over_bound(streaming, empty):
+                self._destroy_partitions(ended, logging.WARNING)
+        self._announce_gone()
 
     def _ended(self, table: Table, now: float) -> StreamsEnded | None:
         view, identifier = self._view, table.identifier
         if is_led(view, identifier) and not self._catalog.missing_keys.is_keyless(table):
-            leaders = view.leaders_of(identifier)
-            return streams_trimmed(table, [(each.table, each.shards) for each in leaders])
-        if _is_undeleted(table, view):
+            leaders = [(each.table, each.shards) for each in view.leaders_of(identifier)]
+            return ended_streams.streams_trimmed(table, leaders)
+        if self.words.is_undeleted(table):
             return None
+        assert table.deletion is not None
         closed = [it.shards for it in view.replicas_of(identifier) if it.table.status == DELETED]
-        since = table.deletion.time if table.deletion else self._seen_at.setdefault(identifier, now)
-        return streams_expired(table, closed, since, now)
+        return ended_streams.streams_expired(table, closed, table.deletion.time, now)
 
-    def _destroy_partitions(self, ended: StreamsEnded) -> None:
+    def _has_no_records(self, table: Table) -> bool:
+        leaders = self._view.leaders_of(table.identifier)
+        return holds_everywhere(leaders, lambda leader: leader.oldest_change is None)
+
+    def _destroy_partitions(self, ended: StreamsEnded, log_level: int) -> None:
         table = ended.table
-        self._catalog.save_deleted(table.changed(status="DELETING"))
-        logger.info("the rest of the deleted table %s is removed: %s", table.name, ended.reason)
+        self._record_gone([table.identifier, *(each.identifier for each in table.global_indexes)])
+        self._catalog.remove_deleted(table)
+        text = "the rest of the deleted table %s is removed: %s"
+        logger.log(log_level, text, table.name, ended.reason)
+
+    def _announce_gone(self) -> None:
+        """Tell each node which tables no longer need its locks or its seals."""
+        catalog, view = self._catalog, self._view
+        # This supervisor may have been replaced, unknown to it and to the node. An identifier
+        # that it never stored is then that of its successor's table.
+        given = range(FIRST_IDENTIFIER, catalog.next_identifier)
+        for node in view.fresh():
+            sealed = (each for each in node.report.sealed if each not in catalog.deleted)
+            if asked := {*node.report.transactions.missed, *sealed}:
+                staying = {it.identifier for it in (*catalog.tables.values(), *catalog.kept())}
+                if gone := sorted(each for each in asked - staying if each in given):
+                    code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)
+                    view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS)
+
+    def reasons(self, now: float) -> Iterator[Reason]:
+        """Name each table that keeps its name, or outlasts its period, and say why."""
+        view = self._view
+        for table in self._catalog.tables.values():
+            if table.status == "DELETING" and (why := self.words.awaited(table)):
+                yield Reason(f"table {table.name}", f"it keeps its name, because {why}")
+        missed = {each for node in view.fresh() for each in node.report.transactions.missed}
+        for table in self._catalog.kept():
+            assert table.deletion is not None
+            subject = f"table {table.name}{DELETED_MARK}"
+            if self.words.is_undeleted(table):
+                yield Reason(subject, UNDELETED)
+            elif table.identifier in missed and not is_led(view, table.identifier):
+                yield Reason(subject, AWAITED)
+            elif now >= (table.deletion.kept_until or 0):
+                last_backup = None if table.archive_timeline is None else NO_LAST_BACKUP
+                if why := self.words.awaited(table) or last_backup:
+                    yield Reason(subject, f"it is kept beyond its period, because {why}")
 
 
 def is_led(view: ClusterView, identifier: int) -> bool:
     return holds_everywhere(view.leaders_of(identifier), lambda _: True)
 
 
-def is_half_created(view: ClusterView, table: Table) -> bool:
-    """Return whether the nodes say that a job's table has never served, and lacks a partition.
-
-    Its deletion ends the creation of partitions, so it could never be undeleted.
-    """
-    if not table.is_being_filled or not view.hears_every_pod():
-        return False
-    replicas = (each for it in identifiers_of(table) for each in view.replicas_of(it))
-    return _lacks_partitions(view, table) and all(each.table.is_being_filled for each in replicas)
-
-
 def awaits_partitions(catalog: Catalog, view: ClusterView, table: Table) -> bool:
     """Return whether a new table waits for a partition, and not for its key.
 
-    Its deletion would end the creation of partitions, and then wait for them to close its stream.
+    Its deletion would end the creation of partitions, and then wait for their word.
     """
     is_new = table.status == "CREATING" and not table.undeletions
     return is_new and _lacks_partitions(view, table) and not catalog.missing_keys.is_locked(table)
-
-
-def has_lasting_gap(view: ClusterView, table: Table) -> bool:
-    """Return whether every node answers, and yet none has some part of a table's hashes."""
-    return view.hears_every_pod() and _has_gap(view, table.identifier)
 
 
 def _lacks_partitions(view: ClusterView, table: Table) -> bool:
@@ -161,45 +186,11 @@ def _has_majorities(view: ClusterView, identifier: int) -> bool:
     )
 
 
-def may_destroy_indexes(deleted: Table, view: ClusterView) -> bool:
-    """A purge reaches the table's leaders first, so that a rewound catalog can learn of it."""
-    heard = (
-        stage_of(each.table) >= stage_of(deleted) for each in view.leaders_of(deleted.identifier)
-    )
-    return all(heard) and not _is_undeleted(deleted, view)
-
-
-def _is_undeleted(deleted: Table, view: ClusterView) -> bool:
-    replicas = view.replicas_of(deleted.identifier)
-    return any(each.table.undeletions > deleted.undeletions for each in replicas)
-
-
 def keyless_tables(catalog: Catalog) -> frozenset[int]:
     """Return the deleted tables that lack their key, and their indexes. Nobody repairs them."""
     return frozenset(
         identifier
         for table in catalog.deleted.values()
-        if table.status == DELETED and catalog.missing_keys.is_keyless(table)
+        if catalog.missing_keys.is_keyless(table)
         for identifier in identifiers_of(table)
     )
-
-
-def stalled_deletions(
-    catalog: Catalog, view: ClusterView, leaving: Container[int]
-) -> Iterator[Reason]:
-    fresh = {each.node_id: each.report for each in view.fresh()}
-    for table in catalog.tables.values():
-        if table.status != "DELETING":
-            continue
-        held = (each for each in view.replicas_of(table.identifier) if each.node_id in fresh)
-        has_gap = any(gaps_between(sorted(each.descriptor.range for each in held)))
-        if has_gap and deletion_needs_partitions(table):
-            yield Reason(f"table {table.name}", NO_REPLICA)
-        elif not (table.is_kept or table.identifier in leaving or is_led(view, table.identifier)):
-            yield Reason(f"table {table.name}", WAITS_FOR_NODES)
-    missed = {it for each in fresh.values() for it in each.transactions.missed}
-    for table in catalog.kept():
-        if _is_undeleted(table, view):
-            yield Reason(f"table {table.name}{DELETED_MARK}", UNDELETED)
-        elif table.identifier in missed and not is_led(view, table.identifier):
-            yield Reason(f"table {table.name}{DELETED_MARK}", AWAITED)

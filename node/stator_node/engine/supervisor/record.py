@@ -14,6 +14,7 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.format_level import OLDEST
 from stator_core.model.formats import log_format
+from stator_core.model.tables.gone import GoneIdentifiers
 from stator_node.interfaces import ItemStore, Operation
 
 RECORD_KEY = b"supervisor"
@@ -28,9 +29,7 @@ class SupervisorRecord:
     - `recorded`: by id, the partitions whose creation was begun.
     - `replaced`: nodes that were given up, by a person or because their directory was found empty.
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
-    - `leaving`: deleted tables whose partitions may be destroyed.
-    - `deleted`: the TableId by identifier of tables and indexes that were deleted, of which an
-      absent or slow node may still have replicas.
+    - `gone`: the tables and indexes whose replicas are destroyed whenever they appear.
     - `lacking_since`: see `lacking_copies.py`.
     - `format_level`: see `cluster_level.py`.
     """
@@ -40,9 +39,8 @@ class SupervisorRecord:
     draining: set[str] = field(default_factory=set)
     replaced: set[str] = field(default_factory=set)
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
-    leaving: set[int] = field(default_factory=set)
     lacking_since: float | None = None
-    deleted: dict[int, str] = field(default_factory=dict)
+    gone: GoneIdentifiers = field(default_factory=GoneIdentifiers)
     format_level: int = OLDEST
 
     def operation(self) -> Operation:
@@ -54,9 +52,8 @@ class SupervisorRecord:
                 "draining": sorted(self.draining),
                 "replaced": sorted(self.replaced),
                 "members": self.members,
-                **({"leaving": sorted(self.leaving)} if self.leaving else {}),
                 **({} if self.lacking_since is None else {"lacking_since": self.lacking_since}),
-                **({"deleted": sorted(self.deleted.items())} if self.deleted else {}),
+                **({"gone": self.gone.ranges} if self.gone.ranges else {}),
                 "format_level": self.format_level,
             }
         )
@@ -79,8 +76,7 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         set(members["draining"]),
         set(members["replaced"]),
         members.get("members", {}),
-        set(members.get("leaving", ())),
         members.get("lacking_since"),
-        dict(members.get("deleted", ())),
+        GoneIdentifiers(tuple((start, end) for start, end in members.get("gone", ()))),
         members.get("format_level", OLDEST),
     )

@@ -48,7 +48,6 @@ from stator_core.engine.quorum_recovery.survey import keyspace_of
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME, TOKENS_NAME
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
-from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
@@ -195,11 +194,7 @@ def take_over(
     found.tables |= _activated(found.tables, view)
     heard = {each.node_id for each in view.fresh()}
     silent = (view.nodes.keys() | record.members.keys()) - set(view.links.hello.excluded) - heard
-    for key in catalog.deleted.keys() & found.deleted.keys():
-        if gone := no_replica_left(
-            found.deleted[key], view.replicas_of(key), all_answer=not silent
-        ):
-            _end_vanished(found, gone)
+    vanished = _take_vanished(found, catalog, view, all_answer=not silent)
     found.notes.merge(_content(store).get("notes", {}))
     events = [*dict.fromkeys(_unlogged(store) + found.events)]
     held = _held_ranges(view)
@@ -222,17 +217,18 @@ def take_over(
     revisions = count(_first_revision(catalog, view, rewind))
     tables, deleted = (_revised(it, catalog, rewind, revisions) for it in (tables, deleted))
     kept = _table_ids((*tables, *deleted))
-    record.deleted |= {
-        identifier: table_id
-        for identifier, table_id in known.items()
+    record.gone = record.gone.including(
+        identifier
+        for identifier in known
         if identifier not in kept
         if identifier in recorded or identifier >= catalog.next_identifier
-    }
+    )
     protected = [it.name for it in found.tables.values() if it.fill and it.deletion_protection]
     entries += [Entry(it, rewind.notes, False, sorted(rewind.unconfirmed), protected) for it in new]
     unwritten = _store_beforehand(
         store, catalog, tables, deleted, notes=rewind.notes, events=events
     )
+    _remove_vanished(store, catalog, vanished, _stored(read(store), events, notes=rewind.notes))
     operations = Catalog.begun(*unwritten, next(identifiers))
     operations.append(revisions_operation(next(revisions)))
     operations += catalog.removals(found.tables.keys(), found.deleted.keys())
@@ -330,12 +326,26 @@ def _corrected(
     )
 
 
-def _end_vanished(found: Corrections, evidence: NoReplicaLeft) -> None:
-    """End a deleted table of which no node has anything, as nobody would report its end."""
-    table = evidence.table
-    purged = table_purged(table) if table.is_kept else table
-    found.deleted[table.identifier] = purged.changed(status="DELETING")
-    found.events += events_of(evidence, table, is_kept=False)
+def _take_vanished(
+    found: Corrections, catalog: Catalog, view: ClusterView, *, all_answer: bool
+) -> list[NoReplicaLeft]:
+    """Take out the deleted tables of which no node has anything: nobody would report their end."""
+    vanished = []
+    for key in catalog.deleted.keys() & found.deleted.keys():
+        if it := no_replica_left(found.deleted[key], view.replicas_of(key), all_answer=all_answer):
+            found.events += events_of(it, found.deleted.pop(key), is_kept=False)
+            vanished.append(it)
+    return vanished
+
+
+def _remove_vanished(
+    store: ItemStore, catalog: Catalog, vanished: list[NoReplicaLeft], told: Operation
+) -> None:
+    """One write may not hold all. `told` goes first, because it has the events of their end."""
+    if vanished:
+        store.write([told], sync=True)
+    for each in vanished:
+        catalog.remove_deleted(each.table)
 
 
 def _activated(tables: dict[str, Table], view: ClusterView) -> dict[str, Table]:

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME, TOKENS_START
-from stator_core.model.tables.status import DELETED, DELETED_MARK
-from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_core.model.evidence.purges import no_period
+from stator_core.model.tables.status import DELETED_MARK
+from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.supervisor.deleted_tables import is_led, may_destroy_indexes
+from stator_node.engine.supervisor.deleted_tables import is_led
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 
@@ -27,8 +27,7 @@ def specified_tables(
 ) -> tuple[TableSpecification, ...]:
     """Return the tables that the planner should provide.
 
-    A DELETING table stays whole until it is recorded as leaving. `for_units` has, by identifier,
-    the number of partitions that `warming.py` asks for.
+    `for_units` has, by identifier, the number of partitions that `warming.py` asks for.
     """
     with_shards = {
         each.descriptor.table_identifier
@@ -46,10 +45,11 @@ def specified_tables(
         index.identifier for table in with_items for index in table.global_secondary_indexes
     }
     tables = [SYSTEM]
-    named = [it for each in catalog.tables.values() for it in _of_named(each, record.leaving)]
-    deleted = {it[1]: it for each in catalog.deleted.values() for it in _of_deleted(each, view)}
+    every = *catalog.tables.values(), *catalog.deleted.values()
+    named = [it for each in every if each.deletion is None for it in _of_named(each)]
+    deleted = {it[1]: it for each in every if each.deletion for it in _of_deleted(each, view)}
     for name, identifier, status, partitions in (*named, *deleted.values()):
-        assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
+        assert status in ("CREATING", "ACTIVE", "DELETING")
         wanted = TableSpecification(
             name=name,
             identifier=identifier,
@@ -66,44 +66,37 @@ def specified_tables(
     return tuple(tables)
 
 
-def lasting_identifiers(deleting: Table) -> set[int]:
-    """Return those whose partitions outlast a deletion: for an undeletion, or for the stream."""
-    if deleting.is_kept:
-        return set(identifiers_of(deleting))
-    return set() if deleting.latest_stream_label is None else {deleting.identifier}
-
-
-def _of_named(table: Table, leaving: Container[int]) -> Iterator[_Wanted]:
-    is_whole = table.status == "DELETING" and (table.is_kept or table.identifier not in leaving)
+def _of_named(table: Table) -> Iterator[_Wanted]:
     # An undeleted table has its partitions, and must never get empty ones.
-    if is_whole or (table.status == "CREATING" and table.undeletions):
-        table = table.changed(status="ACTIVE")
-    stays = table.status == "DELETING" and lasting_identifiers(table)
+    is_new = table.status == "CREATING" and not table.undeletions
+    status = "CREATING" if is_new else "ACTIVE"
     partitions = table.partitions_on_creation
-    yield table.name, table.identifier, "ACTIVE" if stays else table.status, partitions
+    yield table.name, table.identifier, status, partitions
     for index in table.global_indexes:
         name = f"{table.name}/{index.name}"  # No table can have this name.
-        yield name, index.identifier, _status_of(table, index), partitions
+        of_index = index.status if index.status in ("CREATING", "DELETING") else status
+        yield name, index.identifier, of_index, partitions
 
 
 def _of_deleted(table: Table, view: ClusterView) -> Iterator[_Wanted]:
-    """A kept table's new index still gets its partitions, and its backfill goes on."""
-    status = "ACTIVE" if table.status == DELETED else table.status
-    yield table.name + DELETED_MARK, table.identifier, status, 1
+    """What was being created still gets its partitions, so that the table can be undeleted."""
+
+    def status(identifier: int, is_new: bool) -> str:
+        return "CREATING" if is_new and not is_led(view, identifier) else "ACTIVE"
+
+    name, is_new = table.name + DELETED_MARK, _is_being_created(table)
+    yield name, table.identifier, status(table.identifier, is_new), 1
     for index in table.global_indexes:
-        if _status_of(table, index) == "DELETING":
-            status = "DELETING" if may_destroy_indexes(table, view) else "ACTIVE"
-        else:
-            is_new = index.backfilling is False and not is_led(view, index.identifier)
-            status = "CREATING" if is_new else "ACTIVE"
-        yield f"{table.name}/{index.name}", index.identifier, status, 1
+        if index.status != "DELETING":
+            of_index = status(index.identifier, is_new or index.backfilling is False)
+            yield f"{table.name}/{index.name}", index.identifier, of_index, 1
 
 
-def _status_of(table: Table, index: Index) -> str:
-    """Return the status that an index has as a table of the planner."""
-    if "DELETING" in (table.status, index.status):
-        return "DELETING"
-    return "CREATING" if "CREATING" in (table.status, index.status) else "ACTIVE"
+def _is_being_created(deleted: Table) -> bool:
+    deletion = deleted.deletion
+    if deletion is None or not deletion.is_unfinished or deleted.undeletions:
+        return False
+    return deleted.is_kept and not no_period(deleted)
 
 
 def made_before(catalog: Catalog) -> set[int]:
@@ -113,7 +106,7 @@ def made_before(catalog: Catalog) -> set[int]:
     """
     made = set()
     for table in (*catalog.tables.values(), *catalog.kept()):
-        if table.status != "CREATING" or table.undeletions:
+        if (table.status != "CREATING" or table.undeletions) and not _is_being_created(table):
             made.add(table.identifier)
             made.update(i.identifier for i in table.global_indexes if i.status != "CREATING")
     return made

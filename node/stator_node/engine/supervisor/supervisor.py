@@ -16,7 +16,7 @@ import contextlib
 import logging
 import math
 from collections import deque
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -49,17 +49,14 @@ from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.cluster_client.action_text import describe_action
-from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.quorum_recovery import coordinator
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.cluster_level import ClusterLevel, first_level
 from stator_node.engine.supervisor.deleted_tables import (
     DeletedTables,
     keyless_tables,
-    stalled_deletions,
 )
 from stator_node.engine.supervisor.descriptions import Descriptions
 from stator_node.engine.supervisor.empty_replicas import EmptyReplicas
@@ -73,9 +70,6 @@ from stator_node.engine.supervisor.warming import Warming
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.missing_keys import unless_locked
-from stator_node.engine.transactions import deleted_tables
-from stator_node.engine.transactions.deleted_tables import Copies
 from stator_node.interfaces import Clock, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -104,9 +98,6 @@ NEAR_SPLIT_PART = 0.5
 # lease.
 PLAN_IN_THREAD_REPLICAS = 3_000
 PLAN_IN_THREAD_SECONDS = 0.05  # Likewise after a plan has taken this long, as on a starved machine.
-# A slow node may still be creating a replica of a new table when that is deleted, and reports it
-# only afterwards. So the record always keeps this many of the newest deleted tables and indexes.
-DELETIONS_KEPT = 32
 
 
 class Supervisor:
@@ -142,7 +133,7 @@ class Supervisor:
         self._idle_seconds = 0.0
         self._round_at = 0.0  # when the last round ended, by `maintenance.now`
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all exist
-        self.gone: set[int] = set()  # identifiers of recorded tables of which nothing is left
+        self.gone: set[int] = set()  # identifiers of deleted indexes of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
             format_level=OLDEST if Catalog.is_begun(store) else machine.part(first_level)(view)
         )
@@ -151,7 +142,7 @@ class Supervisor:
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self.actions)
-        self.deleted_tables = DeletedTables(catalog, view)
+        self.deleted_tables = DeletedTables(catalog, view, self._record_gone)
         self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
         self.scrubs = Scrubs(view, self.actions, clock)
@@ -159,7 +150,7 @@ class Supervisor:
         # The actions for which no pod is asked.
         self._done_at_once: dict[type[Action], Callable[[Any], None]] = {
             MarkTableActive: lambda action: self.ready.add(action.table_identifier),
-            MarkTableDeleted: lambda action: self._forget(action.table_identifier),
+            MarkTableDeleted: lambda action: self._note_index_gone(action.table_identifier),
             RemoveNode: lambda action: self.membership.let_go(action.node_id),
         }
 
@@ -230,10 +221,7 @@ class Supervisor:
         is_idle = self._is_idle(facts)
         if not is_idle or self.descriptions.are_missing:
             self.descriptions.round()
-        self.deleted_tables.round(self.gone, self._clock.now())
-        deleted_tables.announce_gone(
-            self._view, self._catalog, self._record.leaving, self._record.replaced
-        )
+        self.deleted_tables.round(self._clock.now())
         self.membership.forget_emptied(lambda: made_before(self._catalog))
         self.lacking_copies.save()
         if is_idle:
@@ -268,9 +256,9 @@ class Supervisor:
 
     def _facts(self) -> tuple[object, ...]:
         """Return what a round must react to at once: not sizes, traffic or waiting times."""
-        catalog, record = self._catalog, self._record
+        catalog = self._catalog
         tables = *catalog.tables.values(), *catalog.deleted.values(), keyless_tables(catalog)
-        wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
+        wishes = set(self.membership.replaced), len(self._in_flight)
         # A snapshot that has arrived makes room for the next move.
         reports = [node.report for node in self._view.nodes.values()]
         copied = [each.rebuilding for each in reports]
@@ -314,8 +302,7 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         before = self.reasons
-        stalled = stalled_deletions(self._catalog, self._view, self._record.leaving)
-        self.reasons = (*decision.reasons, *stalled)
+        self.reasons = (*decision.reasons, *self.deleted_tables.reasons(self._clock.now()))
         if logger.isEnabledFor(logging.DEBUG):
             for reason in set(self.reasons).difference(before):
                 logger.debug("the planner waits: %s: %s", reason.subject, reason.text)
@@ -344,38 +331,6 @@ class Supervisor:
         """
         self._take_on([action])
         return await self._execute(action)
-
-    async def let_go(self, table: Table, must_close_stream: Callable[[], bool]) -> None:
-        """Wait until no lock needs a DELETING table. Unless it is kept, its partitions then go.
-
-        They are notified of the deletion first, so that a rebuilt record knows of it
-        (`old_record.py`).
-        """
-        record = self._record
-
-        async def describe() -> bool:
-            return self.descriptions.is_acknowledged(table)
-
-        if table.identifier not in record.leaving:
-            partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
-            await unless_locked(
-                deleted_tables.until_settled(
-                    partition_calls,
-                    lambda: Copies(self._view, self._catalog, table, record.replaced),
-                    describe,
-                    partial(coordinator.is_under_way, self._view),
-                    must_close_stream,
-                ),
-                partial(deleted_tables.is_locked_and_unneeded, self._view, self._catalog, table),
-                f"the partitions of table {table.name} are not told of its deletion",
-            )
-        if table.is_kept:
-            return
-        living = {each.identifier for each in self._catalog.tables.values()}
-        leaving = (record.leaving & living) | {table.identifier}
-        # Write first: rounds destroy what is `leaving`, and a successor must know why it is gone.
-        replace(record, leaving=leaving).write(self._store)
-        record.leaving = leaving
 
     @property
     def next_partition_id(self) -> int:
@@ -434,7 +389,7 @@ class Supervisor:
         tables = specified_tables(*parts)
         keyless = keyless_tables(self._catalog)
         tables = tuple(each for each in tables if each.identifier not in keyless)
-        return Specification(tables, self._configuration, frozenset(self._left_over()), keyless)
+        return Specification(tables, self._configuration, self._left_over(), keyless)
 
     def observation(self) -> Observation:
         """Return the nodes and their replicas as they last reported."""
@@ -474,8 +429,8 @@ class Supervisor:
             if table is not None and stage_of(table) in (Stage.LIVING, Stage.KEPT):
                 taken = await self.actions.create(action, in_force(table))
         elif isinstance(action, DeletePartition):
-            number, deleted = action.table_identifier, self._record.deleted
-            evidence = deletion_recorded(number, self._table(number), deleted.get(number))
+            number = action.table_identifier
+            evidence = deletion_recorded(number, self._table(number), self._record.gone)
             taken = evidence is not None and await self.actions.delete(action, evidence)
         else:
             taken = await self.actions.execute(action)  # type: ignore[arg-type]  # _begin filters
@@ -495,20 +450,17 @@ class Supervisor:
                 return table
         return None
 
-    def _table_id(self, identifier: int) -> str | None:
-        """Return the TableId of a table or index, also of one that is deleted."""
-        table = self._table(identifier)
-        return self._record.deleted.get(identifier) if table is None else table.first_table_id
-
-    def _left_over(self) -> dict[int, str]:
-        """Return those of the record's `deleted` that some node has last reported a replica of."""
-        deleted = self._record.deleted
-        return {
-            identifier: deleted[identifier]
-            for node in (self._view.nodes.values() if deleted else ())
+    def _left_over(self) -> frozenset[int]:
+        """Return the identifiers that are gone for good, of which some node has a replica."""
+        gone, deleted = self._record.gone, self._catalog.deleted.values()
+        indexes = (index for table in deleted for index in table.global_indexes)
+        dropped = {index.identifier for index in indexes if index.status == "DELETING"}
+        reported = {
+            each.descriptor.table_identifier
+            for node in self._view.nodes.values()
             for each in node.replicas.values()
-            if (identifier := each.descriptor.table_identifier) in deleted
         }
+        return frozenset(each for each in reported if each in dropped or each in gone)
 
     # The record.
 
@@ -531,18 +483,18 @@ class Supervisor:
             record.write(self._store)
         self._in_flight += [InFlight(action, self._clock.now()) for action in actions]
 
-    def _forget(self, identifier: int) -> None:
-        """Note that no node that answers has anything left of a table or index."""
-        self.gone.add(identifier)
-        # Replicas of an unknown table are left alone, so an absent node would keep its own.
-        if (table_id := self._table_id(identifier)) is not None:
-            self._record.deleted[identifier] = table_id
-        if sum(not each.has_hanging_disk for each in self._view.fresh()) == len(self._view.nodes):
-            newest = sorted(self._record.deleted.items())[-DELETIONS_KEPT:]
-            self._record.deleted = dict(newest) | self._left_over()
-        self._record.recorded = {
-            partition_id: descriptor
-            for partition_id, descriptor in self._record.recorded.items()
-            if descriptor.table_identifier != identifier
+    def _record_gone(self, identifiers: Iterable[int]) -> None:
+        """Replicas of an unknown table are left alone, so an absent node would keep its own."""
+        record = self._record
+        gone = record.gone.including(identifiers)
+        recorded = {
+            key: it for key, it in record.recorded.items() if it.table_identifier not in gone
         }
-        self._record.write(self._store)
+        # Write first: rounds destroy what is gone, and a successor must know why.
+        replace(record, gone=gone, recorded=recorded).write(self._store)
+        record.gone, record.recorded = gone, recorded
+
+    def _note_index_gone(self, identifier: int) -> None:
+        """Note that no node that answers has anything left of a deleted index."""
+        self._record_gone([identifier])
+        self.gone.add(identifier)

@@ -13,14 +13,12 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from stator_core.model.tables import status as table_status
-from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import NEWS_SECONDS, ClusterView
 from stator_node.engine.quorum_recovery import coordinator
-from stator_node.engine.supervisor.deleted_tables import check_whole, has_lasting_gap
-from stator_node.engine.supervisor.specification import lasting_identifiers
+from stator_node.engine.supervisor.deleted_tables import check_whole
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import StorageFailed
@@ -72,31 +70,19 @@ class ClusterTableWork:
             else:
                 await self._pause()
 
-    async def delete(self, table: Table) -> None:
-        """Destroy the partitions that do not outlast the table, then free its name.
-
-        A kept table keeps them all. Another that ever had a stream keeps its own, without items.
-        """
+    async def close(self, table: Table) -> None:
+        """Wait until each partition has committed the deletion, or is sealed on a majority."""
         # The client is answered after the commit, and the table must serve for a moment after that.
         if not (leadership := self._supervisor.leadership).is_committed():
             await leadership.confirm()
         await asyncio.sleep(LOOK_SECONDS)
-        await self._supervisor.let_go(table, partial(self._must_close_stream, table))
-        lasting = lasting_identifiers(table)
-        every = {table.identifier, *(index.identifier for index in table.global_indexes)}
-        await self._until_gone(table, every - lasting)
-        if not lasting:
-            self._catalog.remove(table.name)
-            return
-        self._supervisor.descriptions.send(self._catalog.save_deleted(table_deleted(table)))
+        words, sealed = self._supervisor.deleted_tables.words, set[str]()
+        while not await words.is_closed(table, sealed):
+            self._supervisor.descriptions.send(self._catalog.tables[table.name])
+            await self._pause()
 
-    def _must_close_stream(self, table: Table) -> bool:
-        """Return whether it has had a stream, and the key and the partitions to close that."""
-        keys = self._catalog.missing_keys
-        # One locked replica suffices beside a node that is lost for good.
-        lacks_key = keys.is_locked(table) or keys.is_keyless(table)
-        has_stream = table.latest_stream_label is not None
-        return has_stream and not (lacks_key or has_lasting_gap(self._view, table))
+    def awaited_partitions(self, table: Table) -> str | None:
+        return self._supervisor.deleted_tables.words.awaited(table)
 
     def purge(self, table: Table) -> None:
         """Do nothing, because the supervisor's rounds follow the catalog."""
@@ -108,21 +94,10 @@ class ClusterTableWork:
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Wait until no pod holds anything of the index, then record the table without it."""
-        await self._until_gone(table, {index.identifier})
+        await self._until(lambda: index.identifier in self._supervisor.gone)
         await self._change(
             table.name, lambda present: table_status.index_removed(present, index.name)
         )
-
-    async def _until_gone(self, table: Table, identifiers: set[int]) -> None:
-        """What has left the catalog is gone too, though the supervisor has forgotten it."""
-
-        def are_gone() -> bool:
-            if (present := self._catalog.tables.get(table.name)) is None:
-                return True
-            recorded = {present.identifier, *(each.identifier for each in present.global_indexes)}
-            return identifiers & recorded <= self._supervisor.gone
-
-        await self._until(are_gone)
 
     async def fill_index(self, table: Table, index: Index) -> None:
         """Wait for the partitions of the index, and until those of the table have filled them."""

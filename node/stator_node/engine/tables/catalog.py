@@ -25,7 +25,7 @@ from stator_core.model.tables import table
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import inaccessible
-from stator_node.engine.tables.missing_keys import MissingKeys
+from stator_node.engine.tables.keys import MissingKeys
 from stator_node.interfaces import ItemStore, Operation
 
 TABLE_PREFIX = catalog_changes.NAMED_PREFIX
@@ -179,13 +179,8 @@ class Catalog:
         return descriptor
 
     def withdraw(self, name: str) -> None:
-        """Stop serving a table in DELETING, because its items are about to be deleted."""
+        """Stop serving a table in DELETING, which is about to give up its name."""
         self._serving.pop(name, None)
-
-    def remove(self, name: str) -> None:
-        """Forget a table of which nothing is left, not even a feed. Raises StorageFailed."""
-        self._store.write([("meta", TABLE_PREFIX + name.encode(), None)], sync=True)
-        self._forget(name)
 
     def save_deleted(self, descriptor: Table) -> Table:
         """Like `save`, for a deleted table. It frees the name."""
@@ -267,7 +262,7 @@ class Catalog:
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor
         self._note_policies(descriptor.name)
-        # A table found in DELETING at the start is not served, since some items may be gone.
+        # A table found in DELETING at the start is not served, since it may have been withdrawn.
         goes_on = descriptor.status == "DELETING" and descriptor.name in self._serving
         if descriptor.is_served or goes_on:
             self._serving[descriptor.name] = descriptor

@@ -3,7 +3,8 @@
 An operation stores its change in the catalog and answers; `describing.py` has those that change
 nothing. A task for each table then has `TableWork` do what its state asks for: activate it, fill or
 remove an index, or delete it. After a crash, `resume` finds unfinished work by the stored states.
-Invariants: a state is shown only after it is durable; only `drop` takes a table into DELETING.
+Invariants: a state is shown only after it is durable; only `drop` takes a table into DELETING,
+and only `purge` lets its items go.
 
 The waiters of AWS's SDKs sleep for 20 seconds when their first DescribeTable finds a transitional
 state. So a DescribeTable waits for a state that is about to end.
@@ -14,7 +15,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
@@ -31,7 +32,7 @@ from stator_core.model.evidence.indexes import (
     dropped_indexes,
     index_deletion_requested,
 )
-from stator_core.model.evidence.purges import PurgeEvidence
+from stator_core.model.evidence.purges import NoPeriod, PurgeEvidence, PurgeRequested, no_period
 from stator_core.model.evidence.tables import (
     DropEvidence,
     Requester,
@@ -40,9 +41,8 @@ from stator_core.model.evidence.tables import (
     table_dropped,
 )
 from stator_core.model.feeds.stream_shards import with_form_of_ids
-from stator_core.model.tables import encryption
 from stator_core.model.tables import status as table_status
-from stator_core.model.tables.deleted import table_purged
+from stator_core.model.tables.deleted import table_deleted, table_purged
 from stator_core.model.tables.deletion import Cause
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, ResourcePolicy, Table
@@ -61,9 +61,10 @@ from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.engine.tables.describing import READS, TableReading
+from stator_node.engine.tables.keys import Keys
 from stator_node.engine.tables.stale_counts import StaleCounts
 from stator_node.interfaces import ApiOperation, Caller, Clock, ObjectCaller, StorageFailed
-from stator_node.pending import Pending, Tasks, as_pending
+from stator_node.pending import Pending, Tasks, as_pending, doubling_pauses
 
 logger = logging.getLogger(__name__)
 RETRY_SECONDS = 1.0
@@ -72,6 +73,11 @@ RETRY_SECONDS = 1.0
 SETTLING_SECONDS_BEFORE = 0.1
 SETTLING_SECONDS_AFTER = 4.0
 LOOK_SECONDS = 0.01
+COLLECT_SECONDS_MIN, COLLECT_SECONDS_MAX = 0.05, 2.0  # between two looks at a table that is due
+NO_LAST_BACKUP = (
+    "its last backup is not whole yet, which needs the object store and the table's key;"
+    " `stator archive status` says more, and `stator purge` does without it"
+)
 
 CHANGES = (
     "CreateTable",
@@ -106,11 +112,17 @@ class TableWork(Protocol):
     async def activate(self, table: Table) -> None:
         """Make a table in CREATING or UPDATING ready, then save its next state."""
 
-    async def delete(self, table: Table) -> None:
-        """Free a table's name. Unless it is kept, delete its items and indexes first."""
+    async def close(self, table: Table) -> None:
+        """Return when a table in DELETING can take no more writes. It destroys nothing."""
+
+    def awaited_partitions(self, table: Table) -> str | None:
+        """Say why a deleted table's partitions have not given their word, or return None.
+
+        For a table in DELETING, say only what will not end without a person.
+        """
 
     def purge(self, table: Table) -> None:
-        """Begin to delete the items and indexes of a table whose purge is recorded."""
+        """Begin to delete the items and indexes of a table that is recorded as collected."""
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Delete the entries of a global index, then the index."""
@@ -129,38 +141,6 @@ class TableWork(Protocol):
 
     def storage_failed(self, error: StorageFailed) -> None:
         """Handle the store's refusal of a change of the catalog."""
-
-
-class Keys:
-    """Tables' keys where nothing is encrypted. `encryption/table_keys.py` has the real ones."""
-
-    encrypts = False
-
-    def can_encrypt(self) -> bool:
-        """Return whether a table that asks for the default key gets it."""
-        return self.encrypts
-
-    def state(self, name: str) -> str | None:
-        """Return KMS's KeyState of the key of this name, or None if there is no such key."""
-        return None if name else "Enabled"
-
-    def selected(self, table: Table) -> Table:
-        """Return the table with the key of its SSESpecification. Raises ValidationException."""
-        if table.sse is not None:
-            raise encryption.without_key("this pool")
-        return table
-
-    def provide(self, table: Table) -> None:
-        """Make the keys of a `selected` table, where that is this server's task.
-
-        Call it before the table is saved. Raises StorageFailed.
-        """
-
-    def encrypted(self) -> encryption.Encrypted:
-        return "DISABLED"
-
-    def away_since(self, table: Table) -> float | None:
-        return None
 
 
 class TableLifecycle:
@@ -195,8 +175,9 @@ class TableLifecycle:
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._answers = Tasks()  # that wait for a table's state
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
-        # Awaited before the items of a table in DELETING are deleted, and again after a crash.
-        self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
+        self._collections = Tasks()  # of the kept tables with a period of 0
+        # Called just before a table gives up its name. Raises StorageFailed.
+        self.before_deletion: Callable[[Table], None] = lambda _: None
         # Adapts a change to a global table. Raises DynamoDBError.
         self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
         # Raises DynamoDBError while the cluster cannot hold a vector index.
@@ -209,11 +190,11 @@ class TableLifecycle:
         # By its name, and the owner of its source in the other Region.
         self.owner_of_replica: Callable[[str, str | None], str | None] = lambda _name, _owner: None
         self.kept_seconds: Callable[[Cause], int] = lambda _: 0
-        self.is_half_created: Callable[[Table], bool] = lambda _: False  # and so is not kept
         self.awaits_partitions: Callable[[Table], bool] = lambda _: False  # as a new table may
         # Whether a name in a policy has another holder now.
         self.is_outdated: Callable[[ResourcePolicy], bool] = lambda _: False
         self.statistics = work.statistics
+        self.awaited_partitions = work.awaited_partitions
         self.storage_failed = work.storage_failed
 
     def operations(self) -> dict[str, ApiOperation]:
@@ -291,8 +272,10 @@ class TableLifecycle:
         for name in list(self._catalog.tables):
             self._work_on(name)
         for table in list(self._catalog.deleted.values()):
-            if table.status == table_status.DELETED and not table.is_kept:
+            if not table.is_kept:
                 self._work.purge(table)
+            elif no_period(table):
+                self._collections.start(self._collect_soon(table))
 
     def drop(self, table: Table, evidence: DropEvidence) -> None:
         """Begin to delete a table. Raises ValidationException if it is protected, StorageFailed."""
@@ -300,8 +283,7 @@ class TableLifecycle:
         if present.status == "DELETING":
             return
         dropped = table_dropped(present, table, evidence)
-        now = self._clock.now()
-        seconds = 0 if self.is_half_created(present) else self.kept_seconds(evidence.cause)
+        now, seconds = self._clock.now(), self.kept_seconds(evidence.cause)
         dropped = dropped.changed(deletion=deletion_of(present, evidence, now, seconds))
         self.deletions.of_table("TableDropped", table, evidence)
         outdated = self._tasks.get(table.name)
@@ -317,17 +299,40 @@ class TableLifecycle:
             self.deletions.of_table("IndexDropped", table, evidence, IndexName=name)
         self._store(table)
 
+    def why_not_collected(self, kept: Table) -> str | None:
+        """Say what keeps a kept table's items, apart from its period. None: nothing does."""
+        last_backup = None if kept.archive_timeline is None else NO_LAST_BACKUP
+        return self.awaited_partitions(kept) or last_backup
+
     def purge(self, kept: Table, evidence: PurgeEvidence) -> None:
-        """Delete a kept table's items and indexes for good. Raises StorageFailed."""
-        present = evidence.checked(self._catalog.deleted.get(kept.identifier))
+        """Collect a table, whose items and indexes then go for good. Raises StorageFailed.
+
+        Only a person's request does without the partitions' word and the last backup. It may also
+        be for a table that is stuck in DELETING.
+        """
+        named = self._catalog.tables.get(kept.name)
+        if named is not None and named.identifier == kept.identifier and named.is_kept:
+            present = table_deleted(evidence.checked(named))
+        else:
+            named, present = None, evidence.checked(self._catalog.deleted.get(kept.identifier))
         if not present.is_kept:
             return
-        self.deletions.of_table("TablePurged", present, evidence)
-        self._catalog.save_deleted(purged := table_purged(present))
-        self._work.purge(purged)
+        if not isinstance(evidence, PurgeRequested) and (why := self.why_not_collected(present)):
+            raise NoEvidence(f"table {present.name} cannot be collected: {why}")
+        if named is not None:
+            self.before_deletion(named)
+        if not isinstance(evidence, NoPeriod):  # The event of its deletion has said all.
+            self.deletions.of_table("TablePurged", present, evidence)
+        collected = self._catalog.save_deleted(table_purged(present))
+        if named is not None and (task := self._tasks.pop(named.name, None)) is not None:
+            del self._due[named.name]
+            if task is not asyncio.current_task():
+                task.cancel()
+        self._work.purge(collected)
 
     async def stop(self) -> None:
         """Cancel the work under way. The stored states say where to resume."""
+        self._collections.cancel()
         tasks = list(self._tasks.values())
         for task in tasks:
             task.cancel()
@@ -538,7 +543,7 @@ class TableLifecycle:
                     await asyncio.sleep(periodic.RETRY_SECONDS_MAX)
         finally:
             # No await since the last check of the state, so new work is sure to get a new task.
-            if self._tasks[name] is asyncio.current_task():
+            if self._tasks.get(name) is asyncio.current_task():
                 del self._tasks[name], self._due[name]
 
     def _step(self, table: Table) -> Coroutine[Any, Any, None]:
@@ -555,9 +560,32 @@ class TableLifecycle:
         raise AssertionError("a table at rest was worked on")
 
     async def _delete(self, table: Table) -> None:
-        if self.before_deletion is not None:
-            await self.before_deletion(table)
-        await self._work.delete(self._catalog.tables[table.name])
+        """Free the name. If nothing is left to wait for, the same write collects the table."""
+        await self._work.close(table)
+        table = self._catalog.tables[table.name]
+        kept = table_deleted(table)
+        evidence = no_period(kept)
+        if evidence is not None and self.why_not_collected(kept) is None:
+            self.purge(table, evidence)
+            return
+        self.before_deletion(table)
+        self._catalog.save_deleted(kept)
+        if evidence is not None:
+            self._collections.start(self._collect_soon(kept))
+
+    async def _collect_soon(self, kept: Table) -> None:
+        for pause in doubling_pauses(COLLECT_SECONDS_MIN, COLLECT_SECONDS_MAX):
+            await asyncio.sleep(pause)
+            present = self._catalog.deleted.get(kept.identifier)
+            if present is None or present.table_id != kept.table_id:
+                return
+            if (evidence := no_period(present)) is None:
+                return
+            if self.why_not_collected(present) is None:
+                try:
+                    self.purge(present, evidence)
+                except StorageFailed as error:
+                    self._work.storage_failed(error)
 
 
 def _has_work(table: Table) -> bool:

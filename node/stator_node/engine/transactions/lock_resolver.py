@@ -1,8 +1,8 @@
 """Resolves locks: asks the transaction's primary partition for the outcome, and ends them.
 
 Used by requests that meet a lock, and by `recovery.py`. A table that does not answer may have been
-deleted, which only the supervisor knows. So the node reports it as missed, and the supervisor says
-if it is gone. Invariant: a lock ends only as its primary says, or when the primary's table is gone.
+collected, so the node reports it as missed, and the supervisor says if the catalog has that record.
+Invariant: a lock ends only as its primary says, or when the primary's table is collected.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class LockResolver:
         self.tasks = Tasks()
 
     def note_gone(self, identifiers: Iterable[int]) -> None:
-        """Note that these tables are deleted, and had no open decision."""
+        """Note that these tables are collected."""
         until = self._calls.clock.monotonic() + GONE_SECONDS
         self._gone = {key: each for key, each in self._gone.items() if self._is_gone(key)}
         self._gone |= dict.fromkeys(identifiers, until)

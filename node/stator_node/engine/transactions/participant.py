@@ -26,8 +26,17 @@ from stator_core.engine.transactions.messages import (
     Votes,
 )
 from stator_core.errors import DynamoDBError
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt, Effect
+from stator_core.model.formats.transaction_format import (
+    ANCHOR_BYTES,
+    DECISION,
+    LOCK,
+    Attempt,
+    Effect,
+    read_decision,
+    read_lock,
+)
 from stator_core.model.keys import keys
+from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.sizes import BATCH_FILL_BYTES_MAX, OLD_ITEMS_BYTES_MAX
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
@@ -236,12 +245,23 @@ class Participant:
                 seen.append(Seen(version, item.payload, item.size))
         return messages.seen_body(seen)
 
-    def is_settled(self, body: bytes) -> bytes:
-        """Answer whether this range knows of its table's deletion, and has no open decision."""
+    def awaited_tables(self, body: bytes) -> bytes:
+        """Answer with the identifiers of the tables that its locks and decisions wait for.
+
+        The answer is null until the table is deleted here, since more may come.
+        """
         for anchor in messages.read_keys(body):
             self._guard.check_held(anchor)
-        is_deleted = self._table().status in ("DELETING", DELETED)
-        return orjson.dumps(is_deleted and not self._commit.open.decisions)
+        if self._table().status not in ("DELETING", DELETED):
+            return b"null"
+        commit, anchors = self._commit, list[bytes]()
+        for key in [LOCK + each for each in commit.open.locks]:
+            if (stored := commit.record(key)) is not None:
+                anchors.append(read_lock(key, stored).attempt.primary)
+        for key in [DECISION + each for each in commit.open.decisions]:
+            if (stored := commit.record(key)) is not None:
+                anchors += read_decision(key, stored).anchors
+        return orjson.dumps(sorted(set(map(identifier_of, anchors))))
 
     def _reads_of_finish(self, locked: list[bytes]) -> Iterator[PointRead]:
         table = self._table()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Container
+from dataclasses import replace
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
@@ -16,6 +18,7 @@ from stator_core.model.tables.table import Table
 from stator_core.times import time_text
 from stator_node import machine
 from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
     from stator_node.roles.control import ControlRole
@@ -33,7 +36,7 @@ class KeptTableOperations:
 
     def __init__(self, role: ControlRole) -> None:
         self._catalog, self._life, self._clock = role.catalog, role.life, role.clock
-        self._role = role
+        self._role, self._requests = role, Tasks()
         role.operations["StatorListDeletedTables"] = self.list_tables
         role.operations["StatorUndeleteTable"] = self.undelete
         role.operations["StatorPurgeTable"] = self.purge
@@ -62,13 +65,32 @@ class KeptTableOperations:
         assert kept.deletion is not None
         with_recovery = self._role.with_recovery
         if days := kept.deletion.recovery_days:
-            notes.append(undeletion.recovery_note(days, has_archive=with_recovery is not None))
-        self._life.save(with_recovery(table, days) if days and with_recovery else table)
+            notes.append(
+                undeletion.recovery_note(kept, days, has_archive=with_recovery is not None)
+            )
+        if with_recovery is None:
+            table = table.unarchived()
+        elif days and table.archive_timeline is None:
+            table = with_recovery(table, days)
+        self._life.save(table)
         logger.info("table %s (%s) is undeleted as %s", kept.name, kept.table_id, name)
         return self._answer(table, notes)
 
-    def purge(self, body: Members, _caller: Caller) -> bytes:
-        kept = self._chosen(requests.parse_purge(body))
+    def purge(self, body: Members, _caller: Caller) -> bytes | Pending[bytes]:
+        choice, awaited = requests.parse_purge(body), self._life.awaited_partitions
+        holder = self._catalog.tables.get(choice.table_name)
+        stuck = [holder.identifier] if holder and holder.is_kept and awaited(holder) else []
+        kept = self._chosen(choice, stuck)
+        if (check := self._role.before_purge) is None or awaited(kept) is None:
+            return self._purge(kept)
+
+        async def after_check() -> bytes:
+            await check(kept)
+            return self._purge(self._chosen(replace(choice, table_id=kept.table_id), stuck))
+
+        return self._requests.start(after_check())
+
+    def _purge(self, kept: Table) -> bytes:
         shown = self._summary(kept)
         self._life.purge(kept, purge_requested(kept))
         return orjson.dumps({"DeletedTable": shown})
@@ -86,14 +108,16 @@ class KeptTableOperations:
     def _tables(self) -> list[Table]:
         return [*self._catalog.deleted.values(), *self._catalog.tables.values()]
 
-    def _chosen(self, choice: requests.Choice) -> Table:
-        return choice.among(self._tables(), self._why_none_is_kept())
+    def _chosen(self, choice: requests.Choice, stuck: Container[int] = ()) -> Table:
+        return choice.among(self._tables(), self._why_none_is_kept(), stuck)
 
     def _why_none_is_kept(self) -> str:
         return requests.why_none_is_kept(self._life.kept_seconds("REQUESTED"))
 
     def _summary(self, kept: Table) -> Members:
-        return requests.summary(kept, self._life.statistics(kept))
+        return requests.summary(
+            kept, self._life.statistics(kept), self._life.why_not_collected(kept)
+        )
 
     def _answer(self, table: Table, notes: list[str]) -> bytes:
         shown = description(table, self._life.shown(table))

@@ -139,8 +139,9 @@ class Retention:
         return True
 
     def _may_purge(self, table: Table) -> bool:
-        is_leading = self._role.leadership.why_away() is None
-        return is_leading and self._is_present(table) and self._space.confirms(table)
+        role = self._role
+        is_free = self._is_present(table) and role.life.why_not_collected(table) is None
+        return is_free and role.leadership.why_away() is None and self._space.confirms(table)
 
     def _is_present(self, table: Table) -> bool:
         """Return whether the table has been neither undeleted nor purged since it was read."""

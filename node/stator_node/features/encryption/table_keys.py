@@ -22,8 +22,7 @@ from stator_node import machine
 from stator_node.engine.commit.storage_errors import inaccessible
 from stator_node.engine.storage.records import Record, Records
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import Keys
-from stator_node.engine.tables.missing_keys import MissingKeys
+from stator_node.engine.tables.keys import Keys, MissingKeys
 from stator_node.features.encryption.key_manager import KeyManager
 from stator_node.features.encryption.key_sources.key_source import (
     DEFAULT_KEY,

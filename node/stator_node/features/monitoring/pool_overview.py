@@ -31,6 +31,7 @@ from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import NO_LAST_BACKUP
 from stator_node.features.monitoring.timings import PoolTimings
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
@@ -75,7 +76,19 @@ class Survey:
 def of_one_process(problems: Iterable[Problem], catalog: Catalog, body: Members) -> bytes:
     _parse(body)
     told = [_problem(each) for each in of_process("local", "", problems)]
-    return orjson.dumps({"Replicated": False, "Problems": told} | _inaccessible(catalog))
+    summary: Members = {"Replicated": False, "Problems": told, **_inaccessible(catalog)}
+    if waiting := [each.name for each in catalog.kept() if each.archive_timeline is not None]:
+        summary["Reasons"] = [
+            f"table {it}{DELETED_MARK}: {NO_LAST_BACKUP}" for it in waiting[:PAGE]
+        ]
+    return orjson.dumps(summary)
+
+
+def _table_counts(names: Iterable[str], catalog: Catalog) -> Members:
+    """Partitions that have not heard of their deletion still have the plain name."""
+    freed = {each.name for each in catalog.deleted.values()} - catalog.tables.keys()
+    living = [each for each in names if each not in freed and not each.endswith(DELETED_MARK)]
+    return {"TableCount": len(living), "DeletedTableCount": len(catalog.deleted)}
 
 
 def _inaccessible(catalog: Catalog) -> Members:
@@ -161,7 +174,7 @@ class PoolOverview:
         summary = {
             "Replicated": True,
             "ObservedAt": now,
-            "TableCount": len(tables),
+            **_table_counts(by_table, self._catalog),
             **{name: sum(each[name] for each in tables) for name in _sums(())},
             "TroubledCount": len(troubled),  # This and `States` include the control store.
             "States": {it: sum(each.state == it for each in troubled) for it in STATES[:-1]},

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.model.evidence.replicas import deletion_recorded, replica_replaced
+from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.deletion import Deletion
 from support.table_bodies import NOW, with_two_indexes
 
@@ -17,20 +18,20 @@ KEPT = Deletion(NOW, "REQUESTED", "", NOW + 60)
     "table, own_go, those_of_index_go",
     [
         (TABLE, False, False),
-        (TABLE.changed(status="DELETING"), True, True),
+        (table_purged(TABLE.changed(status="DELETED", deletion=KEPT)), False, True),
         (TABLE.changed(status="DELETING", deletion=KEPT), False, False),
         (TABLE.changed(status="DELETED", deletion=KEPT), False, False),
         (TABLE.changed(global_indexes=(replace(INDEX, status="DELETING"),)), False, True),
     ],
 )
 def test_the_catalog_outweighs_an_earlier_deletion(table, own_go, those_of_index_go):
-    assert bool(deletion_recorded(TABLE.identifier, table, "earlier")) == own_go
-    assert bool(deletion_recorded(INDEX.identifier, table, "earlier")) == those_of_index_go
+    assert bool(deletion_recorded(TABLE.identifier, table, range(9))) == own_go
+    assert bool(deletion_recorded(INDEX.identifier, table, range(9))) == those_of_index_go
 
 
 def test_an_unknown_table_is_not_a_deleted_one():
-    assert deletion_recorded(7, None, None) is None
-    assert deletion_recorded(7, None, "id").first_table_id == "id"
+    assert deletion_recorded(7, None, ()) is None
+    assert deletion_recorded(7, None, [7]).identifier == 7
 
 
 def test_only_a_later_replica_replaces_one():

@@ -60,12 +60,12 @@ def test_the_present_protection_counts(table, given):
     "table, seconds, kept_until, is_unfinished",
     [
         (SERVED, 60, NOW + 60, False),
-        (SERVED, 0, None, False),
+        (SERVED, 0, NOW, False),
         (FILLING, 60, NOW + 60, True),
-        (UNDIVIDED, 60, None, True),
-        (REHEARSED, 60, None, False),
+        (UNDIVIDED, 60, NOW, True),
+        (REHEARSED, 60, NOW, False),
     ],
 )
-def test_only_a_table_for_clients_items_is_kept(table, seconds, kept_until, is_unfinished):
+def test_only_a_table_for_clients_items_has_a_period(table, seconds, kept_until, is_unfinished):
     deletion = evidence.deletion_of(table, ASKED, NOW, seconds)
     assert (deletion.kept_until, deletion.is_unfinished) == (kept_until, is_unfinished)

@@ -1,8 +1,13 @@
 """The last partitions of a deleted table go only when it is purged and its streams have ended."""
 
-from stator_core.model.feeds.ended_streams import streams_expired, streams_trimmed
+from stator_core.model.feeds.ended_streams import (
+    streams_expired,
+    streams_over_bound,
+    streams_trimmed,
+)
 from stator_core.model.feeds.stream_shards import closed, opened
 from stator_core.model.tables.deleted import table_purged
+from stator_core.model.tables.deletion import Deletion
 from support.deleted_tables.kept_tables import kept
 from support.engine.partition_states import streaming
 
@@ -24,3 +29,14 @@ def test_without_leaders_a_stream_lasts_its_day_even_if_it_was_never_closed():
         assert streams_expired(PURGED, known, 0, DAY + 1)
         assert not streams_expired(KEPT, known, 0, DAY + 1)
     assert streams_expired(PURGED.changed(latest_stream_label=None), [], 0, 0)
+
+
+def test_beyond_the_bound_streams_without_records_end_first_and_then_the_oldest(monkeypatch):
+    monkeypatch.setattr("stator_core.model.feeds.ended_streams.TABLES_MAX", 2)
+    tables = [
+        PURGED.changed(identifier=number, deletion=Deletion(number, "REQUESTED", ""))
+        for number in (2, 1, 3, 4)
+    ]
+
+    assert [each.table.identifier for each in streams_over_bound(tables, {4})] == [4, 1]
+    assert streams_over_bound(tables[:2], {1}) == []

@@ -12,7 +12,7 @@ OF_TRANSACTIONS = {
     "ABORT": 12,
     "FATE": 13,
     "READ_TOGETHER": 14,
-    "IS_SETTLED": 15,
+    "AWAITED_TABLES": 15,
     "WRITE_ONCE": 16,
 }
 OF_BACKUPS = {"IS_INDEXED": 21, "LOAD": 22, "BULK_PUT": 23, "ARCHIVE_CUT": 28}
@@ -46,6 +46,7 @@ NUMBERS = {
     "PLAIN_PUT": 24,
     "PLAIN_GET": 25,
     "INDEX_WRITE": 26,
+    "SEAL": 31,
     "SNAPSHOT_CHUNK": 32,
     "REPORT": 33,
     "CREATE_PARTITION": 34,

@@ -10,7 +10,6 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.storage.staged_files.kept_files import MemoryKeptFiles
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
-from stator_node.engine.transactions import deleted_tables
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.backups.jobs import jobs
 from support.backups.ingesting import FEW, PLAIN, filling, restart_soon
@@ -81,7 +80,6 @@ async def test_a_restore_whose_file_all_replicas_have_lost_says_so_and_fails(fil
             pod.store.write([("meta", name, None)], sync=True)
 
     fill.patch.setattr(jobs, "WAIT_SECONDS_MAX", 10)
-    fill.patch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1.0)
     fill.when_staged(lose)
     await fill.restore(**LATEST, **PLAIN)
     ended = await fill.ended()

@@ -10,7 +10,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import RequestVote
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas import snapshot_source
-from stator_node.engine.replicas.arrival import Arrival
+from stator_node.engine.replicas.timing.arrival import Arrival
 from stator_node.engine.transport.frame_format import Status
 from support.engine.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
 

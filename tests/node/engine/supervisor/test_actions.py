@@ -140,15 +140,13 @@ def test_every_node_of_a_new_partition_is_asked_and_all_must_take_it(steered: St
 def test_a_deleted_partition_goes_from_every_node_whatever_replica_it_has(
     steered: Steered,
 ) -> None:
-    assert run(
-        steered.actions.delete(DeletePartition(7, 1, NODES), DeletionRecorded(music().table_id))
-    )
+    assert run(steered.actions.delete(DeletePartition(7, 1, NODES), DeletionRecorded(1)))
 
     assert [asked.node_id for asked in steered.links.asked] == list(NODES)
     for asked in steered.links.asked:
         assert asked.operation == OperationCode.DESTROY_REPLICA
         assert asked.members["replica_id"] > 1_000_000
-        assert asked.members["table_id"] == music().table_id
+        assert asked.members["identifier"] == 1
 
 
 def test_of_a_stray_only_that_replica_goes(steered: Steered) -> None:

@@ -4,7 +4,9 @@ import asyncio
 
 import pytest
 
+from stator_core.model.evidence.purges import purge_requested
 from stator_node.engine.storage_node.catching_up import until_caught_up
+from stator_node.engine.supervisor.partition_words import NO_KEY
 from support.deleted_tables.kept_tables import KeepingCluster
 from support.deleted_tables.own_keys import lose_key, with_own_key
 from support.virtual_hosts import run
@@ -20,13 +22,22 @@ async def delete(cluster):
             await asyncio.sleep(1)
 
 
+async def goes_after_a_day(cluster):
+    for hours, is_left in ((23, True), (24, False)):
+        cluster.supervisor.deleted_tables.round(cluster.clock.now() + hours * HOUR)
+        assert bool(cluster.catalog.deleted) == is_left
+    await cluster.until(lambda: not any(each.partitions for each in cluster.pods))
+
+
 @pytest.mark.parametrize("count, is_key_first", [(1, False), (3, False), (1, True)])
 def test_nodes_without_the_key_are_ready_and_remove_the_table_after_a_day(count, is_key_first):
     async def story():
         async with with_own_key() as (cluster, sealed):
-            pods, catalog = cluster.pods[:count], cluster.catalog
+            pods = cluster.pods[:count]
             await lose_key(sealed, pods if is_key_first else ())
             await delete(cluster)
+            await cluster.until(lambda: not cluster.catalog.kept())
+            await asyncio.sleep(1)
             await lose_key(sealed, pods)
 
             for pod in pods:
@@ -37,16 +48,12 @@ def test_nodes_without_the_key_are_ready_and_remove_the_table_after_a_day(count,
             assert cluster.supervisor.deleted_partitions() == {1}
             assert "its stream has expired" in str(cluster.supervisor.reasons)
 
-            for hours, status in ((23, "DELETED"), (24, "DELETING")):
-                cluster.supervisor.deleted_tables.round((), cluster.clock.now() + hours * HOUR)
-                assert [each.status for each in catalog.deleted.values()] == [status]
-            await cluster.until(lambda: not catalog.deleted)
-            assert not any(each.partitions for each in cluster.pods)
+            await goes_after_a_day(cluster)
 
     run(story())
 
 
-def test_a_table_that_no_node_can_open_is_deleted_and_leaves_what_was_archived():
+def test_a_table_that_no_node_can_open_frees_its_name_and_stays_until_it_is_purged():
     async def story():
         async with with_own_key() as (cluster, sealed):
             on = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
@@ -59,14 +66,17 @@ def test_a_table_that_no_node_can_open_is_deleted_and_leaves_what_was_archived()
             await delete(cluster)
 
             await cluster.until(lambda: not cluster.view.tables)
-            for hours, status in ((23, "DELETED"), (24, "DELETING")):
-                cluster.supervisor.deleted_tables.round((), cluster.clock.now() + hours * HOUR)
-                assert [each.status for each in cluster.catalog.deleted.values()] == [status]
-            await cluster.until(lambda: not cluster.catalog.deleted)
-            assert not any(it.partitions for it in cluster.pods)
-            (last,) = (await cluster.execute("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
+            await asyncio.sleep(10)
+            assert any(NO_KEY in each.text for each in cluster.supervisor.reasons)
+            (kept,) = cluster.catalog.kept()
+            cluster.tables.purge(kept, purge_requested(kept))
+            await goes_after_a_day(cluster)
+            assert not (await cluster.execute("ListBackups", BackupType="SYSTEM"))[
+                "BackupSummaries"
+            ]
+            latest = {"UseLatestRestorableTime": True, "ClientToken": "t"}
             await cluster.execute(
-                "RestoreTableFromBackup", BackupArn=last["BackupArn"], TargetTableName="Music"
+                "StatorRestore", SourceTableName="Music", TargetTableName="Music", **latest
             )
             await cluster.active()
             assert (await cluster.execute("Scan", TableName="Music", ConsistentRead=True))[

@@ -7,20 +7,21 @@ import pytest
 
 from stator_core.engine.placement.types import DeleteStray, MergePartitions
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
+from stator_core.model.evidence.tables import job_cancelled
 from stator_core.model.formats.transaction_format import LOCK
 from stator_core.model.tables.table import Fill
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.catching_up import until_caught_up
-from stator_node.engine.supervisor.deleted_tables import AWAITED, is_half_created
+from stator_node.engine.supervisor.deleted_tables import AWAITED, is_led
 from stator_node.engine.supervisor.maintenance import WHOLE
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.system_partition.replicated_store import ReplicatedStore
 from stator_node.engine.transactions.lock_resolver import GONE_SECONDS
-from stator_node.interfaces import StorageFailed
+from stator_node.interfaces import Caller, StorageFailed
 from support.deleted_tables.kept_tables import KeepingCluster
 from support.engine.lost_leaders import lose_leader
-from support.engine.scripted_links import NODES, music, partition, polled_view, replica, reports
 from support.engine.two_tables import AWAY, BOTH, HOME
+from support.one_node import table_body
 from support.small_cluster import OF_TABLES
 from support.table_bodies import index
 from support.virtual_hosts import in_virtual_time
@@ -180,7 +181,7 @@ async def test_a_purge_keeps_the_stream_and_then_writes_no_more_records():
         await cluster.delete()
 
         cluster.purge()
-        await cluster.until(lambda: not cluster.catalog.deleted[1].global_indexes)
+        await cluster.until(lambda: not any(map(stored_at, cluster.pods)))
 
         writes = []
         cluster.store.write = lambda *given, **_: writes.append(given)
@@ -204,8 +205,8 @@ async def test_a_table_that_lacks_a_partition_is_refused_and_can_be_purged(parti
             await cluster.undelete()
 
         cluster.purge()
-        await cluster.until(lambda: not cluster.catalog.deleted)
-        assert not any(each.partitions for each in cluster.pods)
+        await cluster.until(lambda: not any(each.partitions for each in cluster.pods))
+        assert not cluster.catalog.deleted
 
 
 @in_virtual_time
@@ -312,18 +313,14 @@ async def test_a_scrub_repairs_a_kept_table_and_its_index():
         await cluster.until(lambda: stored_at(damaged) == 2 * len(KEYS))
 
 
-FILLING = music().changed(status="CREATING", fill=Fill(partitions=2))
-
-
-@pytest.mark.parametrize(
-    "reported, start, zones, is_so",
-    [(FILLING, 9, 2, True), (FILLING, 0, 3, False), (FILLING, 9, 1, False), (music(), 9, 3, False)],
-    ids=["a gap", "whole", "two zones are silent", "it has served"],
-)
 @in_virtual_time
-async def test_only_the_nodes_word_makes_a_jobs_table_half_created(reported, start, zones, is_so):
-    view, held = await polled_view(), replica(reported, partition(reported, 1, start))
-    view.links.answer = reports({each: [held] for each in NODES[:zones]})
-    await view.poll()
+async def test_a_jobs_table_that_is_deleted_before_its_partitions_exist_gets_them():
+    async with KeepingCluster() as cluster:
+        new = cluster.tables.new_table(table_body("Music"), Caller("", "", "us-east-1"))
+        filling = cluster.catalog.save(new.changed(fill=Fill(partitions=2)))
+        cluster.tables.drop(filling, job_cancelled(filling, "restore", []))
+        await cluster.until(lambda: cluster.catalog.kept() and is_led(cluster.view, 1))
 
-    assert is_half_created(view, FILLING) == is_so
+        await cluster.undelete()
+
+        assert (await cluster.execute("Scan", TableName="Back"))["Count"] == 0

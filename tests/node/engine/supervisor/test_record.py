@@ -7,6 +7,7 @@ import pytest
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.model.formats import log_format
 from stator_core.model.formats.log_format import LogDamaged
+from stator_core.model.tables.gone import GoneIdentifiers
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.record import RECORD_KEY, SupervisorRecord
 from stator_node.memory import MemoryItemStore
@@ -26,8 +27,8 @@ def test_what_is_stored_is_read_again() -> None:
     store.write([RECORD.operation()], sync=True)
 
     assert supervisor_record.read(store) == RECORD
-    SupervisorRecord(leaving={3}).write(store)
-    assert supervisor_record.read(store).leaving == {3}
+    SupervisorRecord(gone=(gone := GoneIdentifiers().including([3, 4, 7]))).write(store)
+    assert supervisor_record.read(store).gone == gone
 
 
 def test_the_stored_form_is_json_with_a_checksum() -> None:

@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-from stator_node.engine.supervisor.record import SupervisorRecord
-from stator_node.engine.supervisor.specification import specified_tables
-from support import virtual_hosts
+import pytest
+
+from stator_core.model.tables.deleted import table_purged
+from support.deleted_tables.kept_tables import deleting, kept
 from support.small_cluster import SmallCluster
 from support.table_bodies import index
+from support.virtual_hosts import in_virtual_time
 
 
-def test_a_table_and_its_index_stay_whole_until_they_know_that_they_are_deleted() -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await cluster.create_table(GlobalSecondaryIndexes=[index("by-pk", "pk")])
-            table = cluster.catalog.tables["Music"]
-            cluster.catalog.save(table.changed(status="DELETING"))
-            for leaving, status in (((), "ACTIVE"), ((table.identifier,), "DELETING")):
-                told = specified_tables(
-                    cluster.catalog, cluster.view, SupervisorRecord(leaving=set(leaving)), {}
-                )
-                statuses = {each.name: each.status for each in told}
-                assert statuses == {
-                    "stator:system": "ACTIVE",
-                    "Music": status,
-                    "Music/by-pk": status,
-                }
+@pytest.mark.parametrize(
+    "step, staying, going",
+    [
+        (deleting, {1, 2}, set()),
+        (kept, {1, 2}, set()),
+        (lambda it: table_purged(kept(it)), {1}, {2}),
+    ],
+    ids=["deleting", "kept", "collected"],
+)
+@in_virtual_time
+async def test_a_table_and_its_index_stay_whole_until_it_is_collected(step, staying, going):
+    async with SmallCluster() as cluster:
+        await cluster.create_table(GlobalSecondaryIndexes=[index("by-pk", "pk")])
+        catalog, table = cluster.catalog, step(cluster.catalog.tables["Music"])
+        (catalog.save if table.status == "DELETING" else catalog.save_deleted)(table)
 
-    virtual_hosts.run(run())
+        told = cluster.supervisor.specification()
+
+        assert {it.identifier for it in told.tables if it.status == "ACTIVE"} == {0, *staying}
+        assert told.deleted_tables == going

@@ -180,10 +180,10 @@ def test_a_deleted_table_leaves_nothing_on_any_node() -> None:
             await cluster.create_table()
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
             await cluster.execute("DeleteTable", TableName="Music")
-            await cluster.until(lambda: "Music" not in cluster.catalog.tables)
+            await cluster.until(lambda: not any(each.partitions for each in cluster.pods))
+            assert not cluster.catalog.tables and not cluster.catalog.deleted
             for pod in cluster.pods:
                 assert list(pod.store.cursor("items", *OF_TABLES)) == []
-                assert pod.partitions == {}
             await cluster.create_table()  # The name is free again, under another identifier.
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == 0
@@ -247,30 +247,19 @@ def test_a_restore_begun_just_after_a_zone_died_does_not_wait_for_it(monkeypatch
     virtual_hosts.run(run())
 
 
-def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch) -> None:
-    """A successor would wait for their transactions, though they are half destroyed."""
-
+@virtual_hosts.in_virtual_time
+async def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch):
     def refuse(*_, **__):
         raise StorageFailed("the store is away")
 
-    async def settled(*_):
-        pass
-
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await cluster.create_table()
-            deleting = replace(cluster.catalog.tables["Music"], status="DELETING")
-            cluster.catalog.tables["Music"] = deleting
-            before = cluster.supervisor.specification()
-            monkeypatch.setattr(supervisor.deleted_tables, "until_settled", settled)
-            monkeypatch.setattr(cluster.store, "write", refuse)
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        with monkeypatch.context() as away:
+            away.setattr(cluster.store, "write", refuse)
             with pytest.raises(StorageFailed):
-                await cluster.supervisor.let_go(deleting, bool)
-            monkeypatch.undo()
+                cluster.supervisor._record_gone([1])
 
-            assert cluster.supervisor.specification() == before
-
-    virtual_hosts.run(run())
+        assert not cluster.supervisor.specification().deleted_tables
 
 
 @virtual_hosts.in_virtual_time
@@ -282,22 +271,19 @@ async def test_a_replica_that_has_no_state_yet_goes_with_its_table():
         await cluster.until(lambda: cluster.view.nodes[spare.node_id].report.empty)
 
         await cluster.execute("DeleteTable", TableName="Music")
-        await cluster.until(lambda: not cluster.catalog.tables)
+        await cluster.until(lambda: not cluster.view.replicas_of(1))
 
         assert not spare.partitions
 
 
 @pytest.mark.parametrize("whole_table", [True, False], ids=["a table", "an index"])
 @virtual_hosts.in_virtual_time
-async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(
-    whole_table, monkeypatch
-):
-    monkeypatch.setattr("stator_node.engine.supervisor.supervisor.DELETIONS_KEPT", 1)
-
+async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(whole_table):
     async def create_and_delete_another():
         await cluster.create_table("Other")
         await cluster.execute("DeleteTable", TableName="Other")
         await cluster.until(lambda: "Other" not in cluster.catalog.tables)
+        await cluster.until(lambda: not cluster.catalog.deleted)
 
     async with SmallCluster() as cluster:
         definitions, indexes = attributes(pk="S", g="S"), [index("ByG", "g")]
@@ -325,7 +311,7 @@ async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_superviso
         assert list(away.partitions) == ([] if whole_table else [1])
         assert len([*away.node.host.store.cursor("items", *OF_TABLES)]) == (not whole_table)
         await create_and_delete_another()
-        assert list(record.read(cluster.store).deleted) == [cluster.catalog.next_identifier - 1]
+        assert record.read(cluster.store).gone.ranges == ((1 if whole_table else 2, 5),)
 
 
 @virtual_hosts.in_virtual_time
@@ -363,7 +349,7 @@ async def test_a_deleted_table_leaves_nothing_in_memory(kept):
         await cluster.create_table("Deleted")
         await cluster.execute("DeleteTable", TableName="Deleted")
         await cluster.until(lambda: "Deleted" not in cluster.catalog.tables)
-        await asyncio.sleep(1)
+        await asyncio.sleep(3)
         assert set(attrgetter(kept)(cluster)) == before
 
 

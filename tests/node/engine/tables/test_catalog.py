@@ -86,7 +86,7 @@ def test_an_identifier_is_never_given_twice() -> None:
         table = new_table(catalog, "Music", with_two_indexes())
         given += identifiers_of(table)
         catalog.save(table)
-        catalog.remove("Music")
+        catalog.remove_deleted(catalog.save_deleted(table.changed(status="DELETED")))
         if number % 2:
             store.lose_power()
             catalog = Catalog(store)

@@ -203,7 +203,7 @@ async def test_a_partition_says_nothing_of_an_attempt_whose_primary_has_been_spl
     step, primary = messages.step_body(attempt), attempt.primary
     bodies = dict.fromkeys((OperationCode.DECIDE, OperationCode.ABORT, OperationCode.FATE), step)
     bodies[OperationCode.FINISH] = messages.finish_body([Finish(primary, attempt.id, 5)])
-    bodies[OperationCode.IS_SETTLED] = messages.keys_body([primary])
+    bodies[OperationCode.AWAITED_TABLES] = messages.keys_body([primary])
     bodies[OperationCode.READ_TOGETHER] = messages.keys_body([stored_key(HIGH)])
 
     assert {status(pod.ask(code, body)) for code, body in bodies.items()} == {Status.REDIRECT}
@@ -292,8 +292,8 @@ async def test_only_a_commit_waits_for_other_writes_to_share_its_entry(pod, reso
 
 
 @on_lone_pod
-async def test_a_partition_that_may_still_decide_is_not_settled(pod):
-    assert pod.ask(OperationCode.IS_SETTLED, []).result().body == b"false"
+async def test_a_partition_that_may_still_decide_does_not_say_what_it_waits_for(pod):
+    assert pod.ask(OperationCode.AWAITED_TABLES, []).result().body == b"null"
 
 
 class Replica(HeldExecutor):
@@ -357,14 +357,14 @@ def test_a_read_is_charged_once_and_sees_a_lock_once_that_is_applied():
     assert it.charged == [2]
 
 
-def test_a_decision_alone_is_never_too_large_and_keeps_its_table_from_being_settled(monkeypatch):
+def test_a_decision_alone_is_never_too_large_and_names_the_tables_that_it_waits_for(monkeypatch):
     monkeypatch.setattr(participant, "DECISION_BYTES_MAX", 1)
     it = Replica(music().changed(status="DELETING"))
     assert it.verdict(it.steps.decide(it.body)).outcome is Outcome.TOO_LARGE
-    assert it.steps.is_settled(b"[]") == b"true"
+    assert it.steps.awaited_tables(b"[]") == b"[]"
     alone = messages.step_body(it.attempt, (), Votes([{}], [it.attempt.primary]))
     assert it.verdict(it.steps.decide(alone)).outcome is Outcome.DONE
-    assert it.steps.is_settled(b"[]") == b"false"
+    assert it.steps.awaited_tables(b"[]") == b"[1]"
 
 
 def test_old_items_beyond_a_frames_room_are_left_out_of_the_reasons(monkeypatch):

@@ -11,6 +11,7 @@ from stator_core.engine.partitions.descriptor import Role
 from stator_core.errors import DynamoDBError
 from stator_node.features.monitoring.pool_overview import PAGE, REST_SECONDS_MIN, SLICE
 from support.blackbox import Connection
+from support.deleted_tables.kept_tables import kept
 from support.monitoring.surveyed_pool import SurveyedPool
 
 
@@ -32,6 +33,17 @@ def test_a_whole_pool_is_summed_up():
         (False, 1),
         (False, 2),
     ]
+
+
+def test_deleted_tables_are_counted_apart_though_they_share_a_name_or_missed_their_deletion():
+    pool = SurveyedPool(tables=2, partitions=1)
+    table = pool.view.nodes["z1-0"].replicas[101].table
+    for identifier in (2, 3):
+        pool.catalog.save_deleted(kept(table.changed(identifier=identifier)))
+
+    told = described(pool)
+
+    assert (told["TableCount"], told["DeletedTableCount"]) == (1, 2)
 
 
 def test_what_a_cut_off_pod_said_does_not_count_and_the_worst_is_first():

@@ -23,7 +23,7 @@ STEP_SECONDS = 8  # until all processes agree on the time again
 async def last_states_outlive_recoveries(scene):
     run = scene.run
     for copy in [each for table in run.tables for each in table.deleted if each.has_recovery]:
-        if run.recoveries and not _is_name_reused(run, copy) and deleted.is_kept_whole(run, copy):
+        if run.recoveries and not _is_name_reused(run, copy) and deleted.is_kept_whole(copy):
             await deleted.restore_last_state(scene, copy)
             run.counts["last state kept"] += 1
             run.allow_time()
@@ -37,7 +37,7 @@ def _is_name_reused(run, copy):
 async def streams_outlive_their_tables(scene, eventually):
     run = scene.run
     for copy in [each for table in run.tables for each in table.deleted if each.streams]:
-        if not deleted.leaves_streams(run, copy):
+        if deleted.is_lost(copy):
             continue
         await access.try_everywhere(run, copy)
         with contextlib.suppress(Refused):  # A step may have used the name again already.
@@ -74,6 +74,7 @@ async def lost_keys_do_no_harm(run, eventually):
             run.allow_time()
             await asyncio.sleep(1)
         await kept.none_returns_without_its_key(run, region)
+        await _purge_what_waits_for_its_key(run, region)
     for copy in run.copies():
         copy.export = None  # An incremental export spans at most a day.
     for node in run.world.nodes.values():
@@ -85,6 +86,16 @@ async def lost_keys_do_no_harm(run, eventually):
         skip_time(region, max(region.kept_seconds, STREAM_RETENTION_SECONDS))
         await eventually(run, _keyless_tables_are_gone, region)
         run.counts["keyless table removed"] += 1
+
+
+async def _purge_what_waits_for_its_key(run, region):
+    """Only a person gives up the last transactions or the last backup of a table."""
+    ids = {each.table_id for each in region.keyless}
+    for each in (await region.kept_tables()).values():
+        if each["TableId"] in ids and "stator purge" in each.get("WaitsFor", ""):
+            named = {"TableName": each["TableName"], "TableId": each["TableId"]}
+            await run.client.call(region, "StatorPurgeTable", done_if="NotFound", **named)
+            run.counts["keyless table purged"] += 1
 
 
 def _unready(region):

@@ -47,7 +47,11 @@ async def the_list_is_right(run, region):
 
 
 async def none_outlasts_its_period(run, region):
+    """One whose key is destroyed may wait for a person, if the list says so."""
+    keyless = {each.table_id for each in region.keyless}
     for each in (await region.kept_tables()).values():
+        if each["TableId"] in keyless and "stator purge" in each.get("WaitsFor", ""):
+            continue
         left = each["KeptUntilDateTime"] - run.node.clock.now()
         if not 0 < left < region.kept_seconds + CLOCK_SECONDS:
             raise NotYet(f"a table is kept beyond its period: {region}: {each}")

@@ -3,8 +3,6 @@
 import asyncio
 import contextlib
 
-import pytest
-
 from simulation.product.client import Failed, Refused
 from simulation.product.judge import active_indexes, rewound
 from simulation.product.judge.availability import OF_ONE_ZONE, OF_THE_STORE
@@ -14,7 +12,6 @@ from simulation.product.steps.kinds import fault, operation
 from simulation.product.steps.regions import updates
 from simulation.product.workload import Request, kinds_of
 from simulation.promise import PromiseBroken
-from stator_node.engine.transactions import deleted_tables
 
 WRAPPING_SECONDS = 2.5  # until a new table's data keys depend on its own key
 CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
@@ -26,7 +23,6 @@ BESIDE_A_NEW_NAMESAKE = {*OF_ONE_ZONE, *OF_THE_STORE, "burst", "scan_slowly", "l
 BESIDE_A_NEW_NAMESAKE |= {"crash_everything", "lose_majority", "cut_regions", "function_outage"}
 BESIDE_A_NEW_NAMESAKE |= {"end_stream_amid_locks", "delete_primary_amid_locks", "rotate_keys"}
 BESIDE_A_NEW_NAMESAKE -= {"damage_item", "delay_a_decision", "failing_sync"}
-AWAY_SECONDS = 3  # for which a deletion waits for a leader
 
 
 async def delete(copy):
@@ -55,28 +51,24 @@ async def restored_by_name(scene, source):
     return (await backups.filled(scene, source.table, source.region, name))[1]
 
 
-def leaves_streams(run, copy):
-    """Whether nothing has happened by which, as the manual says, a deleted table leaves none."""
-    name = f"table {copy.table.name} "
-    was_locked = any(name in line and "its key" in line for line in run.journal)
-    return not (was_locked or copy.is_lost or copy.region.is_lost)
+def is_lost(copy):
+    return copy.is_lost or copy.region.is_lost
 
 
-def is_kept_whole(run, copy):
+def is_kept_whole(copy):
     """Whether its last state must be restorable: no recovery has gone back into its deletion."""
     deletion = Period(copy.deleted_at, copy.gone_at)
-    return leaves_streams(run, copy) and not rewound.may_be_forgotten(copy.region, deletion)
+    return not is_lost(copy) and not rewound.may_be_forgotten(copy.region, deletion)
 
 
 async def restore_last_state(scene, copy):
-    run = scene.run
     try:
         found = await restored_by_name(scene, copy)
     except Refused as error:
-        if is_kept_whole(run, copy):
+        if is_kept_whole(copy):
             raise PromiseBroken(f"a deleted table is not restored: {error}") from None
         raise
-    if is_kept_whole(run, copy):
+    if is_kept_whole(copy):
         backups.saw_state("a deleted table", copy, found, copy.deleted_at, copy.gone_at)
 
 
@@ -198,16 +190,11 @@ async def end_stream_amid_locks(scene):
 
 @fault("pool", causes=tables.CHANGE, weight=0.7)
 async def delete_primary_amid_locks(scene):
-    """The table that has decided a transaction has no leader for longer than its deletion waits."""
+    """The table that has decided a transaction is deleted while it has no leader."""
     run = scene.run
-    if run.plan.limits.get("kept_seconds") != 0:
-        raise Refused("a kept table does not wait, and its purge may give the transaction up")
     async with _locks_left_standing(scene) as (run.focus, _):
-        with pytest.MonkeyPatch.context() as constants:
-            if deleted_tables.AWAY_SECONDS_MAX > AWAY_SECONDS:  # Or another such step restores it.
-                constants.setattr(deleted_tables, "AWAY_SECONDS_MAX", AWAY_SECONDS)
-            run.begin_step("delete_table", scene.chance.randrange(999))
-            await asyncio.sleep(STALL_SECONDS + 2 * AWAY_SECONDS)
+        run.begin_step("delete_table", scene.chance.randrange(999))
+        await asyncio.sleep(2 * STALL_SECONDS)
 
 
 async def _create_under(scene, region, key):
@@ -273,8 +260,7 @@ async def destroy_key(scene):
         region.outside.destroy_key(key)
         region.keyless.append(copy)
         scene.run.begin_harm("destroyed key", table=copy.table.name)
-    # With one copy lost and one locked, only the lost node could close the stream.
-    for each in holders if scene.maybe(0.6) or region.has_lost_a_copy else [scene.one_of(holders)]:
+    for each in holders if scene.maybe(0.6) else [scene.one_of(holders)]:
         with scene.run.harm("crash", [each]):
             each.crash()
     if not is_table_first:
@@ -283,14 +269,13 @@ async def destroy_key(scene):
         scene.run.allow_time()
         await delete(copy)
         if is_archived:
-            await _check_last_backup(scene.run, copy, began)
+            await _check_archived(scene.run, copy, began)
 
 
-async def _check_last_backup(run, copy, began):
-    """A table that had a restorable time leaves a SYSTEM backup, also without its key."""
-    asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
-    listed = await run.client.call(copy.region, "ListBackups", **asked)
+async def _check_archived(run, copy, began):
+    """A table that had a restorable time stays in the archive, also without its key."""
+    listed = await run.client.call(copy.region, "StatorListArchive", TableName=copy.table.name)
     if run.is_calm_since(began, but=("destroy_key",)):
-        run.counts["keyless table backed up"] += 1
-        if not listed["BackupSummaries"]:
-            raise PromiseBroken(f"a table without its key leaves no SYSTEM backup: {copy}")
+        run.counts["keyless table archived"] += 1
+        if not any(each["TableId"] == copy.table_id for each in listed["Tables"]):
+            raise PromiseBroken(f"a table without its key leaves no recovery window: {copy}")

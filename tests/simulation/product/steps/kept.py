@@ -207,10 +207,12 @@ async def purge_table(scene):
         run, region = scene.run, kept.copy.region
         if kept.undeletion:
             raise Refused("it may have been undeleted")
+        if region.stalled:
+            raise Refused("a purge would give up the decisions of a partition that will be back")
         kept.purge = purge = Period(run.now)
         _announce(scene, "purge", region)
         try:
-            await _ask(kept, "StatorPurgeTable", done_if="NotFound")
+            await _ask(kept, "StatorPurgeTable", done_if="NotFound", retry_if="purged yet")
         except Refused as error:
             kept.purge = None
             if clauses.must_be_kept(kept):

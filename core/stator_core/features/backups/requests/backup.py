@@ -162,6 +162,14 @@ def described_at_deletion(table: Table, statistics: TableStatistics, now: float)
     return backup | {"SourceTableFeatureDetails": {}}
 
 
+def recounted(described: Members, statistics: TableStatistics) -> Members:
+    """Return a BackupDescription with later figures of the same state."""
+    size, count = statistics.size_bytes, statistics.item_count
+    source = described["SourceTableDetails"] | {"TableSizeBytes": size, "ItemCount": count}
+    details = described["BackupDetails"] | {"BackupSizeBytes": size}
+    return described | {"BackupDetails": details, "SourceTableDetails": source}
+
+
 def features_of(table: Table) -> Members:
     """Return the SourceTableFeatureDetails of a backup of this table."""
     shown = description(table.changed(change_under_way=None))

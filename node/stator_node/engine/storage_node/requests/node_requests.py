@@ -224,6 +224,7 @@ class NodeRequests:
             "pod": machine.host_name(),
             NOTES: self.notes.report(),
             "free_bytes": self._loads.free_bytes(),
+            "sealed": sorted(self._host.seals.revisions),
             "rebuilding": [hosted.partition_id for hosted in copied],
             "empty": [
                 {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}

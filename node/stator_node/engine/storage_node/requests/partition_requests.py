@@ -95,6 +95,7 @@ OF_CLIENTS: Final = frozenset(NAMES) | {
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
     *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT, OperationCode.SEARCH_VECTORS),
 }
+OF_ITEMS: Final = OF_CLIENTS - {OperationCode.READ_CHANGES}
 # These wait for the disk in the threads and bounds of background work.
 OF_BACKGROUND: Final = frozenset(
     (
@@ -149,6 +150,7 @@ class PartitionRequests:
         """`age_of` returns how many milliseconds ago a replica was last sure to be current."""
         self._age_of = age_of
         self._host = host
+        self._sealed = host.seals.revisions
         self._feeder = feeder
         self._lock_resolver = lock_resolver
         self.lock_queues = LockQueues(host.loop, self.handle)
@@ -219,6 +221,9 @@ class PartitionRequests:
             self._host.apply_deferred(hosted)
         if hosted.rebuilding or hosted.stopped or hosted.lacks_room or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
+            return
+        if self._sealed and request.operation in OF_ITEMS and self._host.seals.holds(hosted.state):
+            request.answer(Status.UNAVAILABLE, b"")  # The sender then refreshes its view.
             return
         table = hosted.state.table
         identifier = hosted.state.descriptor.table_identifier

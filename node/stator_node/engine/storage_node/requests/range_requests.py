@@ -28,7 +28,7 @@ from stator_node.engine.storage_node.requests.control_requests import (
     led,
     open_to_change,
 )
-from stator_node.engine.transactions.stream_ends import StreamEnds
+from stator_node.engine.transactions.open_transactions import OpenTransactions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
@@ -42,7 +42,7 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
     """For `NodeRequests.register`."""
     return {
         OperationCode.SPLIT: partial(_split, host),
-        OperationCode.DESCRIBE: partial(_describe, host, StreamEnds(host)),
+        OperationCode.DESCRIBE: partial(_describe, host, OpenTransactions(host)),
         OperationCode.FREEZE: partial(_freeze, host, Tasks()),
         OperationCode.TAKE_OVER: partial(_take_over, host),
         OperationCode.REFUSE_MERGE: partial(_refuse_merge, host),
@@ -70,7 +70,7 @@ def _split(host: ReplicaHost, request: Request) -> None:
     request.answer(Status.RESULT, OK)
 
 
-def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> None:
+def _describe(host: ReplicaHost, transactions: OpenTransactions, request: Request) -> None:
     description = table.from_json(orjson.loads(request.body)["table"])
     hosted = open_to_change(host, request)
     state = hosted.state
@@ -79,8 +79,8 @@ def _describe(host: ReplicaHost, stream_ends: StreamEnds, request: Request) -> N
     if description.revision > state.table.revision or state.is_unconfirmed:
         # A second entry for this epoch would be ignored, and writes would wait for it in vain.
         if not hosted.awaits_description:
-            if stream_ends.must_wait(hosted, description):
-                raise ValueError("its stream ends after the locks of earlier transactions")
+            if transactions.must_wait(hosted, description):
+                raise ValueError("its open transactions must end first")
             body = partition_changes.describe_body(description, state.description_epoch)
             hosted.propose_change(EntryKind.DESCRIBE, body)
     request.answer(Status.RESULT, OK)

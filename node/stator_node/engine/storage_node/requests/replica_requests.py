@@ -1,11 +1,11 @@
-"""Handles requests that create, scrub, rebuild and destroy this pod's replicas, and snapshots.
+"""Handles requests that create, seal, scrub, rebuild and destroy replicas, and snapshots.
 
 The supervisor and peers send them. Creation and destruction are answered once they are durable.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 import orjson
@@ -15,6 +15,7 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.model.evidence.replicas import supervisor_ordered
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_comparison import WHOLE, WITHOUT_MINUTES
 from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS
@@ -47,6 +48,7 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
         OperationCode.FILE_CHUNK: host.snapshot_resources.files.chunk_asked,
         OperationCode.CREATE_PARTITION: partial(_create_partition, host),
         OperationCode.DESTROY_REPLICA: partial(_destroy_replica, host),
+        OperationCode.SEAL: partial(_seal, host),
         OperationCode.SCRUB: partial(_scrub, host),
         OperationCode.REBUILD: partial(_rebuild, host),
         OperationCode.SEND_STATE: partial(_send_state, host),
@@ -64,8 +66,10 @@ def _create_partition(host: ReplicaHost, request: Request) -> None:
 def _destroy_replica(host: ReplicaHost, request: Request) -> None:
     members = orjson.loads(request.body)
     replica_id, hosted = members["replica_id"], host.partitions.get(request.partition_id)
-    if hosted is not None and hosted.state is not None and "table_id" in members:
-        hosted.state.check_table(members["table_id"])
+    gone = members.get("identifier")  # of a table or index of which nothing is to stay
+    if gone is not None and hosted is not None and hosted.state is not None:
+        if hosted.state.descriptor.table_identifier != gone:
+            raise ValueError(f"it is of {hosted.state.descriptor.table_name}")
     evidence = supervisor_ordered(
         request.partition_id,
         replica_id,
@@ -75,6 +79,34 @@ def _destroy_replica(host: ReplicaHost, request: Request) -> None:
     if evidence is None:
         raise ValueError("the replica is no longer empty")
     host.lifecycle.destroy(evidence, lambda: request.answer(Status.RESULT, OK))
+
+
+def _seal(host: ReplicaHost, request: Request) -> None:
+    """Seal a table. A write that it has proposed may still commit, but is not acknowledged."""
+    identifier, revision = map(int, orjson.loads(request.body))
+    seals = host.seals
+    unsealed = [each for each in _replicas_of(host, identifier) if not seals.holds(each.state)]
+    seals.seal(identifier, revision, lambda: request.answer(Status.RESULT, OK))
+    for hosted in unsealed:
+        if seals.holds(hosted.state) and not hosted.stopped:
+            host.guard(hosted, hosted.step_down)
+            host.process_now(hosted)
+            hosted.commit.stand_still()
+
+
+def lift_seals(host: ReplicaHost, gone: Iterable[int]) -> None:
+    """Forget the seals of tables that are gone, once their replicas here are."""
+    for identifier in host.seals.revisions.keys() & gone:
+        if not _replicas_of(host, identifier):
+            host.seals.lift(identifier)
+
+
+def _replicas_of(host: ReplicaHost, identifier: int) -> list[HostedReplica]:
+    return [
+        hosted
+        for hosted in host.partitions.values()
+        if hosted.state is not None and hosted.state.descriptor.table_identifier == identifier
+    ]
 
 
 def _scrub(host: ReplicaHost, request: Request) -> None:

@@ -22,6 +22,7 @@ from stator_node.engine.storage_node.requests.partition_requests import (
     PartitionRequests,
     RequestKinds,
 )
+from stator_node.engine.storage_node.requests.replica_requests import lift_seals
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transactions.participant import Participant
@@ -30,7 +31,7 @@ from stator_node.engine.transactions.remembered_writes import RememberedWrites
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 
-READS = (OperationCode.FATE, OperationCode.READ_TOGETHER, OperationCode.IS_SETTLED)
+READS = (OperationCode.FATE, OperationCode.READ_TOGETHER, OperationCode.AWAITED_TABLES)
 STEPS = (OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH, OperationCode.ABORT)
 
 
@@ -54,11 +55,12 @@ def register(
             OperationCode.WRITE_ONCE: partial(remembered.receive, table),
             OperationCode.FATE: it.resolution,
             OperationCode.READ_TOGETHER: it.read,
-            OperationCode.IS_SETTLED: it.is_settled,
+            OperationCode.AWAITED_TABLES: it.awaited_tables,
         }
 
     def tables_gone(request: Request) -> None:
-        lock_resolver.note_gone(orjson.loads(request.body))
+        lock_resolver.note_gone(gone := orjson.loads(request.body))
+        lift_seals(host, gone)
         request.answer(Status.RESULT, OK)
 
     writes = (*STEPS, OperationCode.WRITE_ONCE)

@@ -33,21 +33,17 @@ ANSWER_SECONDS = 1.0
 CHECKPOINT_SECONDS = 3.0
 SLICE_SECONDS = 120.0
 LOOK_SECONDS = 0.05
+COUNT_SECONDS = 4.0  # A replica counts in its next round after a new description, and reports it.
 NOT_ALL_ABLE = "Some storage nodes have no archive yet: try again once all have its flags."
 
 
 class ClusterPartitions:
-    """The partitions of a cluster, as the archive manager reaches them.
+    """The partitions of a cluster, as the archive manager reaches them."""
 
-    `is_acknowledged` sends a table's record to its partitions, and says whether all have it.
-    """
-
-    def __init__(
-        self, view: ClusterView, is_acknowledged: Callable[[Table], bool], clock: Clock
-    ) -> None:
+    def __init__(self, view: ClusterView, clock: Clock) -> None:
         self._partition_calls = PartitionCalls(view, clock, lambda: 0.5)
         self._view = view
-        self._is_acknowledged = is_acknowledged
+        self.count_seconds = COUNT_SECONDS
         self._may_begin = False  # whether all nodes have reported that they are no copy
         self.records_until: Callable[[], int] = int
 
@@ -58,10 +54,6 @@ class ClusterPartitions:
         nodes = self._view.fresh()
         if not nodes or any(node.report.archive is None for node in nodes):
             raise ServiceUnavailable(NOT_ALL_ABLE)
-
-    async def close(self, table: Table) -> None:
-        while not self._is_acknowledged(table):  # noqa: ASYNC110  # Other processes do it.
-            await asyncio.sleep(LOOK_SECONDS)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
         told = await self._checkpoints(table, above)

@@ -44,6 +44,7 @@ class LocalPartitions:
         self.commit = commit
         self.led = led
         self.clock = clock
+        self.count_seconds = 0.0
         self.archivers = Archivers(archive, commit.store, self._save, clock, free_bytes)
         self.records_until: Callable[[], int] = int
         self.archivers.follow_records(lambda: self.records_until())  # It is replaced.
@@ -54,9 +55,6 @@ class LocalPartitions:
 
     def check_able(self) -> None:
         """Do nothing, because there is no other process that could be unable."""
-
-    async def close(self, table: Table) -> None:
-        self.catalog.withdraw(table.name)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:  # All share one commit.
         return await take_checkpoint(self.commit, self.commit.stamps, self.clock, above)

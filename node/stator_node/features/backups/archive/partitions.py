@@ -60,15 +60,13 @@ class Partitions(Protocol):
 
     # Tells how far the pool's stored records are complete, or 0. The bundles repeat it.
     records_until: Callable[[], int]
+    count_seconds: float  # until a deleted table's statistics have its last writes
 
     def known_owner(self) -> str:
         """Return the owner that the storage nodes remember, or an empty string."""
 
     def check_able(self) -> None:
         """Raise ServiceUnavailable unless all storage nodes are known to be able to archive."""
-
-    async def close(self, table: Table) -> None:
-        """Make a DELETING table refuse further writes."""
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
         """Checkpoint a table's partitions, and return the greatest timestamp and least watermark.

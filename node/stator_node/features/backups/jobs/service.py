@@ -31,6 +31,7 @@ from stator_node.features.backups.jobs.billed_amounts import billed_amounts
 from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
+from stator_node.features.backups.jobs.last_backups import LastBackups
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.features.backups.jobs.restore.archived_access import ArchivedAccess
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources, SharedArchive
@@ -63,6 +64,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
+FIND_LAST_BACKUPS = "ListBackups", "StatorListArchive", "StatorRestore"
 ROUND_SECONDS = 10.0
 
 
@@ -113,7 +115,8 @@ class BackupService:
     def _add_jobs(self, context: BackupContext, sink: ItemSink) -> None:
         """Add the operations and the periodic cleanups that need an archive."""
         self._backups = backups = TableBackups(context)
-        self._lifecycle.before_deletion = backups.before_deletion
+        self._last_backups = LastBackups(context, backups)
+        self._lifecycle.before_deletion = self._last_backups.before_deletion
         self._restores = restores = Restores(context, backups)
         self._access = ArchivedAccess(context)
         exports, bulk_puts = Exports(context), BulkPuts(context, sink)
@@ -122,6 +125,7 @@ class BackupService:
         for each in (backups, restores, own, exports, Imports(context), bulk_puts, rehearsals):
             self._operations |= each.operations()
         self._chores += (self.jobs.end_overdue, backups.end_overdue, backups.expire)
+        self._chores.append(self._last_backups.round)
         self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
         self._chores += (partial(context.loader.clear_orphans, self.jobs), bulk_puts.release_ended)
 
@@ -179,12 +183,15 @@ class BackupService:
                 await asyncio.sleep(ROUND_SECONDS)
         finally:
             self.jobs.stop()
+            self._last_backups.stop()
             self._requests.cancel()
 
     def _start(self, name: str, body: Members, caller: Caller) -> Pending[bytes]:
         return self._requests.start(self._answer(name, body, caller))
 
     async def _answer(self, name: str, body: Members, caller: Caller) -> bytes:
+        if self._context is not None and name in FIND_LAST_BACKUPS:
+            await self._last_backups.settle()
         try:
             return orjson.dumps(await self._operations[name](body, caller))
         except DynamoDBError:

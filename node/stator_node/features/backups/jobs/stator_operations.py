@@ -35,7 +35,7 @@ SHAPE = Structure(
 )
 TOKEN_CHARACTERS_MAX = 255
 ENDED_SHOWN_MAX = 100
-HOLDS_DELETION = ". The deletion of its table waits for it, unless recovery is switched off"
+HOLDS_DELETION = ". Its deleted table is kept until then, unless it is purged"
 OTHER_REQUEST = "This ClientToken was used for another request"
 
 

@@ -32,7 +32,7 @@ def archive_and_service(
 
     catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
     archive = objects.archive if objects else NoArchive()
-    partitions = ClusterPartitions(view, data.supervisor.descriptions.is_acknowledged, clock)
+    partitions = ClusterPartitions(view, clock)
     probes = objects is not None and data.probes_store
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.health.pool_problems = partial(pool_problems, view)

@@ -7,8 +7,10 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.access.authorization.required import ARCHIVED_TABLE
+from stator_core.model.tables.status import DELETED
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.settings import StoreSettings, place_of
 from stator_node.engine.object_store.store import open_store
@@ -67,10 +69,9 @@ def _reconcile_archive(role: ControlRole, archive: ArchiveManager, rewind: Rewin
     """
     if rewind.includes_records:
         archive.distrust_record()
-    for table in list(role.catalog.tables.values()):
+    for table in archive.shared.fed_tables():
         leaders = role.view.leaders_of(table.identifier) if rewind.includes_records else ()
         has_left = any(each.table.archive_timeline != table.archive_timeline for each in leaders)
-        if table.status == "DELETING" and table.archive_timeline is None:
-            archive.end_timelines(table)
-        elif has_left or table.name in rewind.lost_writes:
+        name = table.name + OF_DELETED if table.status == DELETED else table.name
+        if has_left or not rewind.lost_writes.isdisjoint((name, table.name)):
             archive.leave_timeline(table)

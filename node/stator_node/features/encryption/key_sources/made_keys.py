@@ -18,7 +18,7 @@ from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import Keys
+from stator_node.engine.tables.keys import Keys
 from stator_node.features.encryption.key_sources.key_source import DEFAULT_KEY, KeyUnknown, path_of
 from stator_node.interfaces import StorageFailed
 

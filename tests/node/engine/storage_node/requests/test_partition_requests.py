@@ -287,7 +287,7 @@ async def test_a_strong_tables_items_are_read_only_after_its_log_of_regions(pod)
 
     read = pod.get()
     assert status(read) is None
-    assert status(pod.ask(OperationCode.IS_SETTLED, [])) is Status.RESULT
+    assert status(pod.ask(OperationCode.AWAITED_TABLES, [])) is Status.RESULT
     caught_up.resolve(True)
     assert status(read) is Status.RESULT
 

@@ -7,7 +7,7 @@ from support.engine.lone_pod import TABLE, on_lone_pod, settled, status
 
 @on_lone_pod
 async def test_a_replica_of_another_table_is_not_destroyed(pod):
-    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "table_id": "another"})
+    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "identifier": 99})
 
     assert status(answer) is Status.UNAVAILABLE and 1 in pod.partitions
 
@@ -15,7 +15,9 @@ async def test_a_replica_of_another_table_is_not_destroyed(pod):
 @on_lone_pod
 async def test_a_destruction_is_answered_only_when_its_tombstone_is_durable(pod):
     pod.hold_syncs()
-    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "table_id": TABLE.table_id})
+    answer = pod.ask(
+        OperationCode.DESTROY_REPLICA, {"replica_id": 1, "identifier": TABLE.identifier}
+    )
     await settled()
     assert status(answer) is None
 

@@ -26,7 +26,8 @@ async def test_a_leader_without_a_lease_tells_no_outcome_that_a_successor_may_ha
     pod.is_answering = False
     await asyncio.sleep(2 * LEASE_SECONDS)
     asked = [
-        pod.ask(OperationCode[name], ATTEMPT) for name in ("FATE", "READ_TOGETHER", "IS_SETTLED")
+        pod.ask(OperationCode[name], ATTEMPT)
+        for name in ("FATE", "READ_TOGETHER", "AWAITED_TABLES")
     ]
     assert [*map(status, asked)] == [None] * 3
 

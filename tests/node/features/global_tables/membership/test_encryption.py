@@ -2,7 +2,7 @@
 
 import asyncio
 
-from stator_node.engine.tables.lifecycle import Keys
+from stator_node.engine.tables.keys import Keys
 from support.encryption.any_keys import AnyKeys
 from support.global_tables.virtual_regions import (
     in_regions,

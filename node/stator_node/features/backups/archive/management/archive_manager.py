@@ -12,7 +12,7 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -22,8 +22,8 @@ from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window, horizon_of
 from stator_core.features.backups.evidence import PointEvidence, point_of_job
-from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
@@ -65,8 +65,8 @@ GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 class ArchiveManager:
     """The archive as the control role sees it. Whatever a call has confirmed is durable.
 
-    Only `until_whole` and `before_deletion` wait for the store. The others raise DynamoDBError
-    within a few seconds where partitions do not answer. Times are timestamps.
+    Only `until_whole` and `change_note` wait for the store. The others raise DynamoDBError within
+    a few seconds where partitions do not answer. Times are timestamps.
     """
 
     def __init__(
@@ -117,7 +117,7 @@ class ArchiveManager:
 
         Call `check_latest_known` before relying on its end. Clients are shown `stored_window`.
         """
-        present = self._present(table)
+        present = self.shared.present(table)
         if present is None or present.archive_timeline is None or not present.recovery_days:
             return None
         timeline, days, now = present.archive_timeline, present.recovery_days, self.shared.now()
@@ -144,7 +144,7 @@ class ArchiveManager:
 
     async def refresh_windows(self, tables: Iterable[Table], *, may_reuse: bool = True) -> None:
         """Bring these tables' windows up to the present, if that takes only a few seconds."""
-        present = filter(None, map(self._present, tables))
+        present = filter(None, map(self.shared.present, tables))
         timelines = (each.archive_timeline or "" for each in present if each.recovery_days)
         works = [self._work(each) for each in timelines if each in self._record.timelines]
         await self._stored_windows.refresh(works, may_reuse=may_reuse)
@@ -183,13 +183,13 @@ class ArchiveManager:
             deletion = present.deletion
             if days and deletion is not None:  # It has begun meanwhile. An undeletion reads this.
                 deletion = replace(deletion, recovery_days=days)
-            self._catalog.save(present.changed(recovery_days=days, deletion=deletion))
+            self.shared.save(present.changed(recovery_days=days, deletion=deletion))
             self.shared.news.set()
 
     async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
         """Retain the table with all writes answered before this call, and none begun after it.
 
-        Recovery may be off, and the table DELETING. If the name exists, return that point.
+        Recovery may be off, and the table deleted. If the name exists, return that point.
         """
         if name in self.retained_points:
             return self.retained_points[name]
@@ -243,6 +243,8 @@ class ArchiveManager:
 
     def keep_access(self, table: Table) -> None:
         """Give a table's last policies and tags to its windows, because they may outlive it."""
+        if table.archive_timeline in self._record.timelines:
+            self._work(table.archive_timeline).follow(table)
         for each in list(self._record.timelines.values()):
             if each.days and each.table.table_id == table.table_id:
                 last = each.table.changed(
@@ -262,34 +264,45 @@ class ArchiveManager:
                 self._points.give(point.name, table.owner)
                 self._tidy(point.moment.timeline)
 
-    async def before_deletion(self, table: Table) -> None:
-        """Wait until no retained point needs the table's partitions, and end its timeline."""
-        while (present := self._present(table)) and (timeline := present.archive_timeline):
-            if waiting := self._points.waiting_on(timeline):
-                with suppress(NotRestorable):
-                    await self.until_whole(waiting[0].name)
-            elif timeline in self._held:
-                await asyncio.sleep(HURRIED_SECONDS)
-            else:
-                self._end(present, timeline)
+    def end_feed(self, kept: Table) -> bool:
+        """End the timeline of a kept table with its last backup, unless anything waits for it.
 
-    async def send_timeline(self, table: Table) -> None:
-        """Tell a DELETING table's partitions of a timeline that a request has just opened.
-
-        The supervisor no longer describes such a table, so that request would wait in vain.
+        Returns whether it has ended. The window stays for as long as the table is kept.
         """
-        if (present := self._present(table)) and present.archive_timeline:
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._partitions.close(present), ANSWER_SECONDS)
+        timeline = kept.archive_timeline
+        if timeline is None or timeline in self._held or self._points.waiting_on(timeline):
+            return False
+        if timeline in self._record.timelines:
+            self._record.change_timeline(timeline, ended=self.shared.now(), ends_with_table=True)
+        self.shared.save(kept.unarchived())
+        self.compaction.news.set()
+        self._tidy(timeline)
+        return True
 
-    def end_timelines(self, table: Table) -> None:
-        """End a deleted table's timelines without its last changes. Each window stays its days."""
-        for name, kept in list(self._record.timelines.items()):
-            if kept.table.table_id == table.table_id and not kept.ended:
+    def end_windows(self) -> None:
+        """Close the windows that stayed only for a kept table.
+
+        That of a table which has gone without its last backup stays for its days instead.
+        """
+        if self._record.is_lost or not self._record.timelines:
+            return
+        fed = {each.archive_timeline for each in self.shared.fed_tables()}
+        kept = {each.table_id for each in self._catalog.kept()}
+        for name, timeline in list(self._record.timelines.items()):
+            if name in fed or not timeline.days:
+                continue
+            if not timeline.ended:
                 self._record.change_timeline(name, ended=self.shared.now())
-        if (present := self._present(table)) and (timeline := present.archive_timeline):
-            self._catalog.save(present.unarchived())
-            self._tidy(timeline)
+                self._tidy(name)
+            elif timeline.ends_with_table and timeline.table.table_id not in kept:
+                self._record.change_timeline(name, days=0)
+                self._tidy(name)
+
+    async def change_note(self, name: str, note: dict[str, Any]) -> None:
+        """Replace the note of a whole point. Raises StoreFailed."""
+        point = replace(self.retained_points[name], note=note)
+        self._record.save_retained_point(point)
+        await self._points.verify(point)
 
     def status(self) -> dict[str, Any]:
         """Return {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.
@@ -312,12 +325,8 @@ class ArchiveManager:
 
     # Timelines.
 
-    def _present(self, table: Table) -> Table | None:
-        present = self._catalog.tables.get(table.name)
-        return present if present and present.identifier == table.identifier else None
-
     def _existing(self, table: Table) -> Table:
-        present = self._present(table)
+        present = self.shared.present(table)
         if present is None:
             raise table_status.not_found(table.name)
         return present
@@ -328,7 +337,7 @@ class ArchiveManager:
         A loss shows when tables or storage nodes know an owner and the record has none.
         """
         if not self._record.owner:
-            timelines = (each.archive_timeline for each in self._catalog.tables.values())
+            timelines = (each.archive_timeline for each in self.shared.fed_tables())
             named = next(filter(None, timelines), "").partition("/")[0]
             if owner := named or self._partitions.known_owner():
                 self._record.save_owner(owner, is_lost=True)
@@ -356,8 +365,6 @@ class ArchiveManager:
         self._held.append(timeline)
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
-                if fed.status == "DELETING":
-                    await self._partitions.close(fed)
                 await self._work(timeline).begin(fed)
                 yield fed, timeline
         except TimeoutError:
@@ -404,7 +411,7 @@ class ArchiveManager:
 
     def _open(self, table: Table) -> str:
         timeline = self._new_timeline(table)
-        self._catalog.save(table.changed(archive_timeline=timeline))
+        self.shared.save(table.changed(archive_timeline=timeline))
         return timeline
 
     def leave_timeline(self, table: Table) -> None:
@@ -431,7 +438,7 @@ class ArchiveManager:
     def _end(self, table: Table, timeline: str) -> None:
         if timeline in self._record.timelines:
             self._record.change_timeline(timeline, days=0)
-        self._catalog.save(table.unarchived())
+        self.shared.save(table.unarchived())
         self.compaction.news.set()
         self._tidy(timeline)
 
@@ -515,13 +522,10 @@ class ArchiveManager:
 
     async def _round(self) -> float:
         """Collect the partitions' progress, and return the seconds until the next round."""
-        for table in tuple(self._catalog.tables.values()):
-            if (
-                table.archive_timeline is not None
-                and table.archive_timeline not in self._record.timelines
-            ):
+        for table in self.shared.fed_tables():
+            if table.archive_timeline not in self._record.timelines:
                 self._open(table)  # The record was lost before the store had the timeline.
-        timelines = (each.archive_timeline for each in self._catalog.tables.values())
+        timelines = (each.archive_timeline for each in self.shared.fed_tables())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
         self.store_changes.follow()
         by_segments = bool(self._record.wary_seconds)  # Only segments reveal a copy's changes.
@@ -534,7 +538,8 @@ class ArchiveManager:
         by_timeline = defaultdict(list)
         for each in reports:
             by_timeline[each.timeline].append(each)
-        self.health.has_reports |= all(by_timeline[work.name] for work in works)
+        living = (work for work in works if work.kept.table.status != DELETED)
+        self.health.has_reports |= all(by_timeline[work.name] for work in living)
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._stored_windows.confirm_unknown(works)
@@ -559,15 +564,14 @@ class ArchiveManager:
         if work.moved > moved:
             self.watermark.advance()
             self.compaction.has_changes = True
-        # The feed of a table that is being deleted grows no more, and its last backup needs it.
-        # But no backup becomes whole on a broken timeline, so the last one is made on a new one.
-        is_broken = work.kept.is_broken or Progress.of_lost(timeline) in reports
-        needs_new = is_broken and table.recovery_days
-        if timeline in self._held or (table.status == "DELETING" and not needs_new):
+        if timeline in self._held:
             return
+        is_broken = work.kept.is_broken or Progress.of_lost(timeline) in reports
+        # The feed of a deleted table grows no more, and its last backup needs it.
+        gives_up = table.deletion is None and any(each.gives_up for each in reports)
         if not table.recovery_days and not self._points.waiting_on(timeline):
             self._end(table, timeline)
-        elif is_broken or any(each.gives_up for each in reports):
+        elif is_broken or gives_up:
             self._give_up(table, timeline)
 
     async def _check_foreign(self, point: RetainedPoint) -> None:

@@ -23,6 +23,7 @@ from stator_core.features.backups.archive.timelines import Timeline, horizon_of
 from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
@@ -73,6 +74,28 @@ class TimelineContext:
     def bundles(self) -> BundleIndex:
         self._bundles = self._bundles or BundleIndex(self.archive, self.record.owner)
         return self._bundles
+
+    def fed_tables(self) -> list[Table]:
+        """Return the tables that feed a timeline. A kept one does until it has its last backup."""
+        tables = *self.catalog.tables.values(), *self.catalog.deleted.values()
+        return [each for each in tables if each.archive_timeline is not None]
+
+    def present(self, table: Table) -> Table | None:
+        """Return the catalog's description of a table that has its name, or is kept."""
+        named = self.catalog.tables.get(table.name)
+        if named is not None and named.identifier == table.identifier:
+            return named
+        deleted = self.catalog.deleted.get(table.identifier)
+        return deleted if deleted and deleted.is_kept else None
+
+    def save(self, table: Table) -> None:
+        (self.catalog.save_deleted if table.status == DELETED else self.catalog.save)(table)
+
+    def is_of_kept(self, timeline: str) -> bool:
+        """Return whether a window is that of a deleted table that has or awaits its last backup."""
+        recorded = self.record.timelines.get(timeline)
+        is_fed = any(each.archive_timeline == timeline for each in self.catalog.kept())
+        return is_fed or (recorded is not None and recorded.ends_with_table)
 
     def forget_bundles(self) -> None:
         self._bundles = None
@@ -129,12 +152,25 @@ class TimelineMaintenance:
 
     def table(self) -> Table | None:
         """Return the table, or None if it no longer feeds this timeline."""
-        table = self._shared.catalog.tables.get(self.kept.table.name)
-        return table if table is not None and table.archive_timeline == self.name else None
+        catalog, last = self._shared.catalog, self.kept.table
+        for table in (catalog.tables.get(last.name), catalog.deleted.get(last.identifier)):
+            if table is not None and table.archive_timeline == self.name:
+                return table
+        if last.deletion is None or self.kept.ended:
+            return None
+        # It may have been undeleted under another name before it had its last backup.
+        return next(
+            (it for it in catalog.tables.values() if it.archive_timeline == self.name), None
+        )
 
     def has_recovery(self) -> bool:
         table = self.table() if self.name in self._record.timelines else None
         return table is not None and table.recovery_days > 0
+
+    def has_recovery_by_name(self) -> bool:
+        """Return whether it has the window of a table that a restore of the pool would bring."""
+        table = self.table()
+        return table is not None and table.status != DELETED and self.kept.days > 0
 
     def is_latest_expected(self) -> bool:
         """Return whether the latest restorable time is unknown, but should be known in seconds.
@@ -179,7 +215,11 @@ class TimelineMaintenance:
         if self._followed != (table, self.kept):
             self._record.save_left(self.name, 0)
             self._record.change_timeline(
-                self.name, table=table.unarchived(), days=table.recovery_days, ended=0
+                self.name,
+                table=table.unarchived(),
+                days=table.recovery_days,
+                ended=0,
+                ends_with_table=False,
             )
         self._followed = table, self.kept
 

@@ -115,7 +115,7 @@ class Archivers:
         self._begin_within(0 if may_begin else BEGIN_SECONDS)
         led = self._led()
         reports = [Progress.of_lost(timeline) for timeline in self._writer.lost]
-        # A table in DELETING ignores `gives_up`, which may only mean that the store is unavailable.
+        # A deleted table ignores `gives_up`, which may only mean that the store is unavailable.
         reports += [Progress.of_lost(each.feed.timeline) for each in led if each.is_lost]
         waiting = [each.waiting_bytes for each in led]
         too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None

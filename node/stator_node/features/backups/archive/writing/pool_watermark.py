@@ -47,7 +47,7 @@ class PoolWatermark:
 
     async def _round(self) -> None:
         shared, now = self._shared, self._shared.clock.monotonic()
-        fed = [work for work in self._works.values() if work.table() and work.kept.days]
+        fed = [work for work in self._works.values() if work.has_recovery_by_name()]
         target = max((work.moved for work in fed), default=0)
         behind = [work for work in fed if work.covered_at < self._changed_at + ROUNDING_SECONDS]
         if shared.record.wary_seconds:

@@ -15,7 +15,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from stator_core.clock import last_stamp_at
-from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
+from stator_core.errors import (
+    BackupNotFoundException,
+    ServiceUnavailable,
+    TableNotFoundException,
+    ValidationException,
+)
 from stator_core.features.backups.archive.latest_state import later_backups
 from stator_core.features.backups.archive.timelines import Moment, Window, beside
 from stator_core.features.backups.requests import backup, recovery
@@ -142,9 +147,14 @@ class Sources:
             # An earlier time may be in a timeline from before a gap.
             if live is None or seconds is None or recovery.holds(live, seconds):
                 return await self.own(find_own, self._context.clock.monotonic() - began)
-        found, unreadable = await self.windows(name, table_id, seconds)
-        fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         is_live = own is not None and live is not None and table_id is None
+        if seconds is None and not is_live:
+            self._check_last_backups(name, table_id)
+        found, unreadable = await self.windows(name, table_id, seconds)
+        if seconds is None:  # A kept table's latest state is its SYSTEM backup.
+            is_of_kept = self._context.archive_manager.shared.is_of_kept
+            found = [each for each in found if not is_of_kept(each[1].timeline)]
+        fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         if found and seconds is None and not is_live:
             return await self._checked(await self._latest(name, table_id, found, unreadable))
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
@@ -162,6 +172,21 @@ class Sources:
         if own is not None and table_id is None:
             return await self.own(find_own)
         return await self._deleted(name, table_id, seconds)
+
+    def _check_last_backups(self, name: str, table_id: str | None) -> None:
+        """Refuse the latest state of a kept table while the archive has only earlier ones."""
+        catalog, points = self._context.catalog, self._context.archive_manager.retained_points
+        backups = backup.among(points.values())
+        whole = {it.pin.moment.timeline for it in backups if it.is_system and it.pin.whole_at}
+        for kept in catalog.kept():
+            lacks_backup = kept.recovery_days and kept.archive_timeline not in whole
+            if lacks_backup and self._is_meant(kept, name, table_id):
+                refusal = ValidationException if catalog.lacks_key(kept) else ServiceUnavailable
+                raise refusal(
+                    f"The archive does not have the last state of the deleted table {name} "
+                    f"({kept.table_id}) yet: `stator undelete` says why. Try again, undelete it, "
+                    "or give RestoreDateTime"
+                )
 
     async def windows(
         self, name: str | None, table_id: str | None = None, seconds: float | None = None

@@ -28,6 +28,7 @@ from support.backups.archived_node import copy_of, hours_pass, music, restart
 from support.backups.archived_table import away
 from support.backups.memory_store import at_once, requests_to
 from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
+from support.deleted_tables.kept_tables import deleting
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
@@ -301,12 +302,14 @@ def test_a_stream_shows_only_its_view_though_the_feed_has_both_images(view, imag
     run(story())
 
 
-def test_a_table_is_deleted_only_after_its_backup_is_whole():
+def test_a_table_is_collected_only_after_its_backup_is_whole():
     async def story():
         it = await music(days=0)
         await it.archive_manager.retain_now("last", it.table, {})
 
-        await it.archive_manager.before_deletion(it.table)
+        await it.process.call("DeleteTable", TableName="Music")
+        while it.process.catalog.tables or it.process.catalog.kept():  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
 
         assert it.archive_manager.retained_points["last"].whole_at
 
@@ -395,44 +398,31 @@ async def test_a_window_is_one_moment_until_partitions_have_reported():
 
 
 @in_virtual_time
-async def test_the_timelines_of_a_table_end_but_not_those_of_its_namesake():
-    it = await ScriptedArchive().start(days=1)
-    timeline, namesake = it.table.archive_timeline, it.table.changed(table_id="other", identifier=9)
-    for table, has_ended in ((namesake, False), (it.table, True)):
-        it.manager.end_timelines(table)
-        assert bool(it.record.timelines[timeline].ended) == has_ended
-
-
-@in_virtual_time
 async def test_a_deleted_table_is_not_taken_for_a_new_one_of_its_name():
     it = await ScriptedArchive().start(days=1)
     for gone in (it.table.changed(identifier=9), it.table.changed(name="Gone")):
-        await it.manager.before_deletion(gone)
         with pytest.raises(DynamoDBError, match="not found"):
             await it.manager.set_recovery(gone, 0)
         assert it.manager.window(gone) is None and it.manager.window(it.table)
 
 
 @in_virtual_time
-async def test_a_last_backup_closes_its_table_and_keeps_the_timeline_until_it_is_whole():
+async def test_a_last_backup_keeps_the_timeline_until_it_is_whole():
     it = await ScriptedArchive().start(days=1)
     line, checkpoint = it.table.archive_timeline, it.checkpoint
-    assert it.closed == []
 
     async def slowly(*given):
         await asyncio.sleep(0.5)
         return await checkpoint(*given)
 
     it.checkpoint, it.reported = slowly, {"gives_up": True}
-    it.save(it.table.changed(status="DELETING"))
+    it.save(deleting(it.table))
     await asyncio.sleep(1)
-    await asyncio.gather(
-        it.manager.retain_now("b", it.table, {}), it.manager.before_deletion(it.table)
-    )
+    await it.manager.retain_now("b", it.table, {})
+    assert not it.manager.end_feed(it.table)
 
-    point = it.manager.retained_points["b"]
-    assert point.whole_at and point.moment.timeline == line and it.closed == ["Music"]
-    assert (it.table.archive_timeline, it.record.timelines[line].days) == (None, 0)
+    assert (await it.manager.until_whole("b")).moment.timeline == line
+    assert it.manager.end_feed(it.table) and it.table.archive_timeline is None
 
 
 @in_virtual_time

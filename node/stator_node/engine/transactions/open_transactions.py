@@ -1,7 +1,10 @@
-"""Delays the end of a partition's stream until the locks of earlier transactions have ended.
+"""Makes a leader refuse a description that must follow the end of its open transactions.
 
-A client is answered before its transaction's locks become items, and only then are their change
-records written. If the shard were closed in between, the stream would lack an answered write.
+- A kept table's description in DELETED waits for every lock and decision, without a limit. So a
+  replica that has it is the partition's word that the table may be collected.
+- One that ends a stream waits for the earlier locks. A client is answered before its transaction's
+  locks become items, and only then are their change records written.
+
 Nothing is asked here, because the gateway or `recovery.py` ends every lock.
 """
 
@@ -10,8 +13,10 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from stator_core.engine.partitions.deletion import has_word
 from stator_core.model.feeds import stream_shards
 from stator_core.model.formats.transaction_format import LOCK, read_lock
+from stator_core.model.tables.status import DELETED
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 
 if TYPE_CHECKING:
@@ -20,8 +25,8 @@ if TYPE_CHECKING:
     from stator_node.engine.replicas.replica_host import ReplicaHost
 
 logger = logging.getLogger(__name__)
-# Longer than any attempt holds its locks. A lock whose primary is lost must not keep the partition
-# from its descriptions.
+# Longer than any attempt holds its locks. A lock whose primary is lost must not keep a partition
+# that serves from its descriptions, which may bring a Deny.
 WAIT_SECONDS_MAX: Final = 60.0
 
 
@@ -34,7 +39,7 @@ class _Asked(NamedTuple):
     at: float
 
 
-class StreamEnds:
+class OpenTransactions:
     """One per storage node."""
 
     def __init__(self, host: ReplicaHost) -> None:
@@ -43,16 +48,25 @@ class StreamEnds:
         host.on_dropped.append(self._forget)
 
     def must_wait(self, hosted: HostedReplica, description: Table) -> bool:
-        """Return whether a leader must refuse this description for now.
+        """Return whether a leader must refuse this description for now."""
+        state, known = hosted.state, hosted.commit.open
+        assert state is not None
+        # A recovered partition ends no lock before its next description.
+        has_locks = bool(known.locks) and not state.is_unconfirmed
+        if description.status == DELETED:
+            is_first = not has_word(state.table, description)
+            return description.is_kept and is_first and (has_locks or bool(known.decisions))
+        if not has_locks or not stream_shards.is_ending(state.shards, description):
+            return False
+        is_undeletion = description.undeletions > state.table.undeletions
+        return is_undeletion or self._has_earlier_lock(hosted)
 
-        Locks that were taken after the first call do not count, or a busy partition would always
+    def _has_earlier_lock(self, hosted: HostedReplica) -> bool:
+        """Locks that were taken after the first call do not count, or a busy partition would always
         have one. Their transactions were not answered before the stream was asked to end.
         """
         host, state = self._host, hosted.state
         assert state is not None
-        # A recovered partition ends no lock before its next description.
-        if state.is_unconfirmed or not stream_shards.is_ending(state.shards, description):
-            return False
         present, now = (hosted.raft.term, state.description_epoch), host.clock.monotonic()
         asked = self._asked.get(hosted.partition_id)
         if asked is None or asked[:2] != present:

@@ -6,10 +6,12 @@ import pytest
 
 from stator_core.model.formats.transaction_format import LOCK, lock_write, removal
 from stator_core.model.tables import table
+from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.table import StreamSpecification
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transactions import stream_ends
+from stator_node.engine.transactions import open_transactions
 from stator_node.pending import as_pending
+from support.deleted_tables.kept_tables import deleting, kept
 from support.engine.held_commit import lock_on
 from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, stored_key
 
@@ -41,9 +43,8 @@ async def lock(pod, name):
     [
         DISABLED,
         STREAMING.changed(latest_stream_label="2027-01-15T09:00:00.000"),
-        STREAMING.changed(status="DELETING"),
     ],
-    ids=["disabled", "replaced", "deleted"],
+    ids=["disabled", "replaced"],
 )
 @on_lone_pod
 async def test_a_stream_ends_after_earlier_locks_and_despite_later_ones(pod, ending):
@@ -61,14 +62,14 @@ async def test_a_stream_ends_after_earlier_locks_and_despite_later_ones(pod, end
 async def test_locks_delay_no_description_that_ends_no_stream(pod):
     await lock(pod, LOW)
 
-    assert await is_described(pod, TABLE.changed(status="DELETING"))
     assert await is_described(pod, STREAMING)
     assert await is_described(pod, STREAMING.changed(deletion_protection=True))
+    assert await is_described(pod, deleting(STREAMING))
 
 
 @on_lone_pod
 async def test_a_lock_that_does_not_end_delays_a_stream_only_for_a_while(pod, monkeypatch, caplog):
-    monkeypatch.setattr(stream_ends, "WAIT_SECONDS_MAX", 0.5)
+    monkeypatch.setattr(open_transactions, "WAIT_SECONDS_MAX", 0.5)
     assert await is_described(pod, STREAMING)
     await lock(pod, LOW)
     assert not await is_described(pod, DISABLED)
@@ -76,3 +77,22 @@ async def test_a_lock_that_does_not_end_delays_a_stream_only_for_a_while(pod, mo
     await asyncio.sleep(0.5)
     assert await is_described(pod, DISABLED)
     assert "ends without a transaction" in caplog.text
+
+
+@pytest.mark.parametrize("description", [TABLE, STREAMING], ids=["plain", "with a stream"])
+@on_lone_pod
+async def test_a_partition_gives_its_word_only_without_locks(pod, description, monkeypatch):
+    monkeypatch.setattr(open_transactions, "WAIT_SECONDS_MAX", 0)
+    assert await is_described(pod, description)
+    await lock(pod, LOW)
+    assert not await is_described(pod, kept(description))
+
+    await commit(pod, removal(LOCK + stored_key(LOW)))
+    assert await is_described(pod, kept(description))
+
+
+@on_lone_pod
+async def test_a_persons_purge_waits_for_no_lock(pod):
+    await lock(pod, LOW)
+
+    assert await is_described(pod, table_purged(kept(TABLE)))

@@ -1,7 +1,7 @@
 """What a replica reports of the snapshot that it receives."""
 
 from stator_core.engine.placement.types import Receiving
-from stator_node.engine.replicas.arrival import Arrival
+from stator_node.engine.replicas.timing.arrival import Arrival
 
 
 def test_the_rate_is_of_the_last_seconds_and_of_nothing_that_came_before_a_break():
