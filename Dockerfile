@@ -1,7 +1,7 @@
 # The pool's image: `stator node`, `stator local` and every other command of `stator`, and
 # `stator-operator` (`--entrypoint`, or a container's `command`).
 #
-# BASE is any image with Python 3.11 to 3.14 as `python3`; BUILD_BASE is the same with pip, and
+# BASE is any image with Python 3.14 as `python3`; BUILD_BASE is the same with pip, and
 # nothing of it but what it installs comes into the image. The process needs no user of its own, no
 # home, no writable root and no capability: give it a volume for --folder, and any user and group.
 #
@@ -12,7 +12,7 @@
 # `--target dynamodb-local` builds another image, which replaces amazon/dynamodb-local in Compose
 # files and Testcontainers (docs/develop/dynamodb-local.md). Its BASE must be Debian or Ubuntu.
 
-ARG BASE=python:3.13-slim
+ARG BASE=python:3.14-slim
 ARG BUILD_BASE=${BASE}
 
 # A stage of its own, so that other changes of pyproject.toml do not install the dependencies again.

@@ -5,7 +5,8 @@
 # `make run` installs what the product needs. The other targets install the versions of
 # requirements.lock.
 
-PYTHON ?= python3
+PYTHON_VERSION := $(shell cat $(dir $(firstword $(MAKEFILE_LIST))).python-version)
+PYTHON ?= $(if $(shell command -v python$(PYTHON_VERSION)),python$(PYTHON_VERSION),python3)
 FOLDER ?= data
 PORT ?= 8000
 GRPC_PORT ?= 8001
@@ -118,13 +119,10 @@ kubernetes-programs: setup kubernetes-packages # fetch and build ahead what test
 kubernetes-packages: # what a cluster of one's own needs of the machine's packages
 	@tests/kubernetes/packages.sh
 
-# A wheel's build checks types by its own Python, and those of the standard library differ.
-LATER_PYTHONS := 3.12 3.13 3.14
 check: setup ## style, types, import rules and tidiness
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	for each in $(LATER_PYTHONS); do $(BIN)/mypy --python-version $$each core node || exit; done
 	$(BIN)/lint-imports --no-cache
 	$(PYTEST) tests/test_tidy.py tests/test_deletions.py
 
@@ -181,7 +179,7 @@ docs: .venv/installed-docs ## build the manual as a site in site/; any warning f
 release: .venv/installed-release ## build the files of a release in dist/ (IMAGE=registry/name COMPILED=0)
 	$(BIN)/python -m releasing dist $(addprefix --image=,$(IMAGE)) $(addprefix --runbooks=,$(RUNBOOKS)) $(if $(filter 0,$(COMPILED)),--no-compiled)
 
-LOCK := $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --no-annotate --custom-compile-command "make lock"
+LOCK := $(BIN)/uv pip compile --quiet --universal --python-version $(PYTHON_VERSION) --no-annotate --custom-compile-command "make lock"
 lock: | .venv/bin/uv # write the lock files again after a change of the dependencies; UPGRADE=1 takes the newest
 	$(LOCK) $(if $(UPGRADE),--upgrade) --output-file requirements.lock --all-extras pyproject.toml
 	$(LOCK) $(if $(UPGRADE),--upgrade) --output-file docs/requirements.lock --group docs
@@ -218,19 +216,17 @@ version: # copy the version of pyproject.toml into the chart
 clean: ## remove what was built here, but not the data
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation .bench .compiled .doctrees site dist
 
-PYTHONS := 3.11 $(LATER_PYTHONS)
 GIVEN_PYTHON = $(shell $(PYTHON) -c 'import sys; print(*sys.version_info[:2], sep=".")')
 VENV_PYTHON := $(shell sed -nE 's/^version(_info)? = ([0-9]+\.[0-9]+).*/\2/p' .venv/pyvenv.cfg 2>/dev/null)
-WANTED_PYTHONS = $(if $(filter file,$(origin PYTHON)),$(PYTHONS),$(filter $(PYTHONS),$(GIVEN_PYTHON)))
 
 .PHONY: venv-fits
 venv-fits:
-	$(if $(filter-out $(WANTED_PYTHONS),$(VENV_PYTHON)),$(error .venv has Python $(VENV_PYTHON), which is \
-		not that of PYTHON, or none of $(PYTHONS). Run `rm -rf .venv`, and then this command again))
+	$(if $(filter-out $(PYTHON_VERSION),$(VENV_PYTHON)),$(error .venv has Python $(VENV_PYTHON), and Stator \
+		needs $(PYTHON_VERSION). Run `rm -rf .venv`, and then this command again))
 
 .venv/bin/pip: | venv-fits
-	@test -n "$(filter $(PYTHONS),$(GIVEN_PYTHON))" || \
-		{ echo "Stator needs one of the Pythons $(PYTHONS): make $(MAKECMDGOALS) PYTHON=/path/to/it"; exit 1; }
+	@test "$(GIVEN_PYTHON)" = $(PYTHON_VERSION) || \
+		{ echo "Stator needs Python $(PYTHON_VERSION): make $(MAKECMDGOALS) PYTHON=/path/to/it"; exit 1; }
 	$(PYTHON) -m venv .venv
 
 .venv/installed: pyproject.toml | .venv/bin/pip

@@ -290,13 +290,6 @@ def test_no_test_patches_a_module_from_outside() -> None:
     assert patching == []
 
 
-def test_no_pattern_repeats_a_group_possessively() -> None:
-    """Debian 12's Python 3.11.2 matches those wrongly. An atomic group says the same."""
-    possessive = re.compile(r"\)[*+?]\+")
-
-    assert [path for path in python_files(*PRODUCT) if possessive.search(text_of(path))] == []
-
-
 def test_no_conditional_expression_is_a_statement() -> None:
     found = [
         f"{path}:{node.lineno}: write an if statement"

@@ -25,10 +25,20 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
         with:
@@ -43,20 +53,6 @@ jobs:
         if: always()
         run: sudo chown -R "$USER" "$STATOR_CACHE"
 
-  # The job above has the runner's own Python. These are the oldest and the newest that the README promises.
-  pythons:
-    strategy:
-      matrix:
-        python: ["3.11", "3.14"]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with:
-          python-version: ${{ matrix.python }}
-      - run: make test
-
   # On Apple silicon. Tests that need Linux skip themselves.
   macos:
     runs-on: macos-15
@@ -65,7 +61,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make test
 
   # With the runner's own Docker, kind, kubectl and Helm, and the published images.
@@ -74,6 +70,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       # Two clusters need more watches of files than Linux's default.
       - run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288
       - run: make test-kind

@@ -27,14 +27,13 @@ jobs:
           echo "version=$version" >> "$GITHUB_OUTPUT"
           echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
 
-  # A compiled wheel is for one architecture and one Python. It is built in PyPA's manylinux image,
+  # A compiled wheel is for one architecture. It is built in PyPA's manylinux image,
   # whose auditwheel settings refuse a wheel that needs more than glibc 2.28.
   files:
     needs: names
     strategy:
       matrix:
         architecture: [x86_64, aarch64]
-        python: ["3.11", "3.12", "3.13", "3.14"]
         include:
           - {architecture: x86_64, runner: ubuntu-24.04}
           - {architecture: aarch64, runner: ubuntu-24.04-arm}
@@ -42,7 +41,6 @@ jobs:
     container: quay.io/pypa/manylinux_2_28_${{ matrix.architecture }}
     timeout-minutes: 45
     env:
-      PYTHON: python${{ matrix.python }}
       RUNBOOKS: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/docs/production/playbook.md
       IMAGE: ${{ needs.names.outputs.image }}
     steps:
@@ -51,12 +49,12 @@ jobs:
       - run: make release
       - name: Install and use each wheel
         run: STATOR_RELEASE="$PWD/dist" .venv/bin/python -m pytest tests/distribution/test_release.py -k wheel
-      # The other files are taken from the build that has the image's Python.
-      - if: matrix.architecture != 'x86_64' || matrix.python != '3.13'
+      # The other files are the same in both builds.
+      - if: matrix.architecture != 'x86_64'
         run: find dist -type f ! -name '*-cp3*.whl' -delete
       - uses: actions/upload-artifact@v4
         with:
-          name: files-${{ matrix.architecture }}-${{ matrix.python }}
+          name: files-${{ matrix.architecture }}
           path: dist/stator*
 
   # Each architecture's images are built on a runner of its own, because compiling under emulation takes hours.

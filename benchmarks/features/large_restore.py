@@ -367,7 +367,7 @@ def greatest_megabytes(pid: int) -> float:
     """The most memory that a process, or one below it, has had so far."""
     try:
         own = Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]
-    except (OSError, IndexError):  # It has ended.
+    except OSError, IndexError:  # It has ended.
         return 0.0
     return max([int(own) / 1000, *map(greatest_megabytes, children_of(pid))])
 

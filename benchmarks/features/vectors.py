@@ -79,7 +79,9 @@ def clustered(count: int) -> Vectors:
     chance = np.random.default_rng(1)
 
     def normal(*shape: int) -> Vectors:
-        return chance.standard_normal(shape, np.float32) / np.float32(shape[-1] ** 0.5)
+        drawn = chance.standard_normal(shape, np.float32)
+        drawn /= np.float32(shape[-1] ** 0.5)
+        return drawn
 
     weights = 1 / np.arange(10, TOPICS + 10)
     topics = chance.choice(TOPICS, count, p=weights / weights.sum())

@@ -8,12 +8,11 @@ converters are in `stator_node/migrations/`, and a process installs them before 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypeAlias
 
 from stator_core.json_types import Json
 
-Converter: TypeAlias = Callable[[Json], Json]  # It must not change its argument.
-Converters: TypeAlias = Mapping[tuple[str, int], Converter]  # by the record's kind and version
+type Converter = Callable[[Json], Json]  # It must not change its argument.
+type Converters = Mapping[tuple[str, int], Converter]  # by the record's kind and version
 
 _loaders: list[Callable[[], Converters]] = []
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeAlias
+from typing import Any
 
-Json: TypeAlias = dict[str, Any]
-Body: TypeAlias = Json  # of a whole request or answer
-Members: TypeAlias = Json  # of one of its structures, or of a stored record
+type Json = dict[str, Any]
+type Body = Json  # of a whole request or answer
+type Members = Json  # of one of its structures, or of a stored record

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
 from types import NoneType, UnionType
-from typing import Any, NamedTuple, TypeVar, Union, get_args, get_origin, get_type_hints
+from typing import Any, NamedTuple, TypeAliasType, Union, get_args, get_origin, get_type_hints
 
 from stator_core.json_types import Json
 
@@ -27,7 +27,6 @@ class Record:
     _unknown: Json | None = field(default=None, kw_only=True, compare=False, repr=False)
 
 
-R = TypeVar("R", bound=Record)
 _Step = Callable[[Any], Any]
 
 
@@ -43,7 +42,7 @@ def to_json(record: Record) -> Json:
     return members
 
 
-def from_json(kind: type[R], stored: Json) -> R:
+def from_json[R: Record](kind: type[R], stored: Json) -> R:
     """Read what `to_json` wrote. An absent member gets its default. Raises ValueError."""
     layout = _layouts.get(kind) or _new_layout(kind)
     try:
@@ -82,6 +81,8 @@ def _new_layout(kind: type[Record]) -> _Layout:
 
 def _codec(hint: Any) -> _Codec | None:
     """Return how values of a type are written and read, or None if they are plain JSON."""
+    if isinstance(hint, TypeAliasType):
+        return _codec(hint.__value__)
     origin, arguments = get_origin(hint), get_args(hint)
     if origin in (Union, UnionType):
         return _optional(arguments)

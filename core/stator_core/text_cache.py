@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Final, TypeVar, TypeVarTuple
-
-Arguments = TypeVarTuple("Arguments")
-Parsed = TypeVar("Parsed")
+from typing import Final
 
 ENTRY_CHARACTERS: Final = 64  # what an entry counts for besides its texts
 
 
-def text_cache(
+def text_cache[*Arguments, Parsed](
     characters_max: int,
 ) -> Callable[[Callable[[*Arguments], Parsed]], Callable[[*Arguments], Parsed]]:
     """Cache a function of strings, or of tuples of them. The least recently used go first."""

@@ -1,16 +1,13 @@
 """How Stator verifies the certificate of whatever it connects to, and how it explains a refusal.
 
-Python's default has changed with 3.13, so every context gets its flags from here. They accept what
-either default does, as the TLS libraries of obstore and gRPC do. The signatures, dates, purposes
-and names are always checked.
+Python verifies more strictly than the TLS libraries of obstore and gRPC do, so every context gets
+its flags from here. The signatures, dates, purposes and names are always checked.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Final, TypeVar
-
-Flags = TypeVar("Flags", bound=int)
+from typing import Final
 
 # OpenSSL's flags. The first refuses an authority from plain `openssl req -x509`, for it has no key
 # usage. The second lets a trusted certificate end a chain although it is no root.
@@ -45,7 +42,7 @@ _REFUSAL: Final = re.compile(
 )
 
 
-def verify_flags(defaults: Flags) -> Flags:
+def verify_flags[Flags: int](defaults: Flags) -> Flags:
     """Return the `verify_flags` for an SSL context that has these."""
     return type(defaults)(int(defaults) & ~_STRICT | _PARTIAL_CHAIN)
 

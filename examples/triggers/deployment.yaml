@@ -18,7 +18,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: handler
-          image: python:3.13-slim
+          image: python:3.14-slim
           command: [python3, /code/handler.py]
           env:
             - name: AUTHORIZATION

@@ -96,7 +96,7 @@ def _yaml_string(found: re.Match[str]) -> str:
 def _is_json(text: str) -> bool:
     try:
         json.loads(text, parse_int=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 
@@ -110,7 +110,7 @@ def _yaml_documents(text: str, file: str, reader: Callable[[Any], _Reader]) -> l
     # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
     try:
         return reader(yaml.parse(text, yaml.BaseLoader)).documents()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise FileRefused(Place(file), "an escape with \\U names no character") from None
 
 

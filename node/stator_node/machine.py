@@ -17,11 +17,9 @@ import uuid
 from collections.abc import Mapping
 from contextvars import ContextVar
 from types import MappingProxyType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from stator_node.clock import SystemClock
-
-T = TypeVar("T")
 
 # By the real class or function.
 STAND_INS: Final[ContextVar[Mapping[object, Any]]] = ContextVar(
@@ -29,7 +27,7 @@ STAND_INS: Final[ContextVar[Mapping[object, Any]]] = ContextVar(
 )
 
 
-def part(real: T) -> T:
+def part[T](real: T) -> T:
     """Return `real`, or what stands in for it in a simulated process."""
     found: T = STAND_INS.get().get(real, real)
     return found

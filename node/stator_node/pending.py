@@ -13,10 +13,7 @@ import contextlib
 import logging
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, Final, Generic, TypeVar
-
-T = TypeVar("T")
-U = TypeVar("U")
+from typing import Any, Final
 
 logger = logging.getLogger(__name__)
 
@@ -24,7 +21,7 @@ logger = logging.getLogger(__name__)
 BUGS: Final = ArithmeticError, AssertionError, AttributeError, LookupError, RuntimeError, TypeError
 
 
-class Pending(Generic[T]):
+class Pending[T]:
     """The future value or error of some work."""
 
     __slots__ = ("_listeners", "done", "error", "value")
@@ -78,7 +75,7 @@ class Pending(Generic[T]):
         return self.result()
 
 
-def as_pending(answer: T | Pending[T]) -> Pending[T]:
+def as_pending[T](answer: T | Pending[T]) -> Pending[T]:
     """Return `answer` if it is a Pending, or else a Pending that is resolved with it."""
     if isinstance(answer, Pending):
         return answer
@@ -94,7 +91,7 @@ def failed(error: BaseException) -> Pending[Any]:
     return done
 
 
-def begun(work: Callable[[], T | Pending[T]]) -> Pending[T]:
+def begun[T](work: Callable[[], T | Pending[T]]) -> Pending[T]:
     """Call `work`, and return its result or its exception as a Pending."""
     try:
         return as_pending(work())
@@ -102,7 +99,7 @@ def begun(work: Callable[[], T | Pending[T]]) -> Pending[T]:
         return failed(error)
 
 
-def pass_on(to: Pending[T], done: Pending[T]) -> None:
+def pass_on[T](to: Pending[T], done: Pending[T]) -> None:
     """Give `to` the value or the error of `done`."""
     if done.error:
         to.fail(done.error)
@@ -110,7 +107,7 @@ def pass_on(to: Pending[T], done: Pending[T]) -> None:
         to.resolve(done.result())
 
 
-def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
+def then[T, U](pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
     """Return a Pending of `make(value)`. It fails if `pending` fails or `make` raises."""
     made: Pending[U] = Pending()
 
@@ -126,7 +123,7 @@ def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
     return made
 
 
-def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U]:
+def after[T, U](pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U]:
     """Call `go_on` once `pending` is resolved, and return its result. It fails if either does."""
     made: Pending[U] = Pending()
 
@@ -142,7 +139,7 @@ def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U
     return made
 
 
-def after_others(work: Callable[..., T | Pending[T]], *arguments: object) -> Pending[T]:
+def after_others[T](work: Callable[..., T | Pending[T]], *arguments: object) -> Pending[T]:
     """Call `work` once the event loop has polled its sockets again, and return its answer."""
     polled: Pending[None] = Pending()
     call_soon = asyncio.get_running_loop().call_soon
@@ -172,7 +169,7 @@ class Tasks:
     def __init__(self) -> None:
         self._running: dict[asyncio.Task[None], None] = {}  # in the order of their starts
 
-    def start(self, work: Coroutine[Any, Any, T]) -> Pending[T]:
+    def start[T](self, work: Coroutine[Any, Any, T]) -> Pending[T]:
         """Run a coroutine as a task. If the task is cancelled, the result is never done."""
         result: Pending[T] = Pending()
         task = asyncio.get_running_loop().create_task(_run(work, result))
@@ -189,7 +186,7 @@ class Tasks:
             task.cancel()
 
 
-async def _run(work: Coroutine[Any, Any, T], result: Pending[T]) -> None:
+async def _run[T](work: Coroutine[Any, Any, T], result: Pending[T]) -> None:
     try:
         value = await work
     except Exception as error:  # The listener reports it.
@@ -221,11 +218,10 @@ async def answer_to(asked: bytes | Pending[bytes]) -> bytes:
     return await asked if isinstance(asked, Pending) else asked
 
 
-async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
+async def side_by_side[T](works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     """Run them concurrently, and return their results in order. The first error ends them all.
 
-    It is no `TaskGroup`. Before Python 3.13, a group that fails leaves its caller marked as
-    cancelled, and up to 3.11.2 the caller's next timeout then ends it without an error.
+    Unlike a `TaskGroup`, it raises that error itself, and compiled code may use it.
     """
     tasks: list[asyncio.Task[T]] = []
     errors: list[BaseException | None] = []

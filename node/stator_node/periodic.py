@@ -16,13 +16,11 @@ import functools
 import logging
 from collections.abc import Awaitable, Callable
 from types import MethodType
-from typing import Final, ParamSpec, TypeVarTuple
+from typing import Final
 from weakref import WeakKeyDictionary
 
 logger = logging.getLogger(__name__)
 
-Arguments = TypeVarTuple("Arguments")
-Parameters = ParamSpec("Parameters")
 
 RETRY_SECONDS_MIN: Final = 0.1
 RETRY_SECONDS_MAX: Final = 5.0
@@ -42,7 +40,7 @@ def report(name: str, error: BaseException) -> None:
         logger.error("%s failed unexpectedly and will be retried", name, exc_info=error)
 
 
-async def restarting(
+async def restarting[*Arguments](
     work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
 ) -> None:
     """Run `work` until it returns or this task is cancelled. After an error, call it again.
@@ -72,14 +70,14 @@ async def restarting(
         pause = min(2 * pause, RETRY_SECONDS_MAX)
 
 
-def start(
+def start[*Arguments](
     work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
 ) -> asyncio.Task[None]:
     """Return a task that runs `restarting`. The caller keeps it, and cancels it to stop."""
     return asyncio.get_running_loop().create_task(restarting(work, *arguments))
 
 
-def timer(callback: Callable[Parameters, None]) -> Callable[Parameters, None]:
+def timer[**Parameters](callback: Callable[Parameters, None]) -> Callable[Parameters, None]:
     """Decorate a callback whose last step sets its next timer. If it raises, it is called again.
 
     A callback that sets its next timer first needs no decorator: asyncio logs its error.

@@ -28,7 +28,7 @@ class ProcessorWaits:
             self._look_at = now + LOOK_SECONDS
             try:
                 ran, waited, _ = map(int, self._path.read_bytes().split())
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 ran, waited = self._ran, self._waited
             wanted = ran - self._ran + waited - self._waited
             self._are_long = waited - self._waited > WAITED_PART_MAX * wanted

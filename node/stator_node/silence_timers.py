@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
-
-K = TypeVar("K", bound=Hashable)
 
 
-class SilenceTimers(Generic[K]):
+class SilenceTimers[K: Hashable]:
     """`on_silent` is called with a key so many `seconds` after its last `restart`."""
 
     def __init__(self, seconds: float, on_silent: Callable[[K], object]) -> None:

@@ -58,7 +58,7 @@ class BankLoad:
                 heard = answer.error, answer.body or {}
             except ConnectionRefusedError:
                 heard = bank.NOT_BEGUN[0], {}
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 heard = bank.UNKNOWN, {}
         with self._lock:
             return self.ledger.heard(call, began, *heard)

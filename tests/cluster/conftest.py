@@ -31,7 +31,7 @@ class Clusters:
         if self._running is not None:
             try:
                 self._running.wait_until_whole(seconds=15)
-            except (AssertionError, NotDone, ClusterFileRefused):
+            except AssertionError, NotDone, ClusterFileRefused:
                 self.end()
         if self._running is None:
             folder = self._folder / f"zones-{next(self._numbers)}"

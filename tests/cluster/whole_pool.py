@@ -180,7 +180,7 @@ class ControlLoad:
                     self.not_begun.add(name)
                 elif status_of(error) < 500:
                     self._failure = error
-            except (BotoCoreError, StopIteration):  # Its gateway has gone.
+            except BotoCoreError, StopIteration:  # Its gateway has gone.
                 pass
 
     def first_success_since(self, moment):

@@ -13,7 +13,7 @@ from packaging.requirements import Requirement
 from support.blackbox import ROOT
 
 CLIENT = ROOT / "releasing" / "client"
-PACKAGE_OF = {"grpc": "grpcio", "google": "protobuf", "typing_extensions": "typing-extensions"}
+PACKAGE_OF = {"grpc": "grpcio", "google": "protobuf"}
 
 
 def dependencies_of(folder):

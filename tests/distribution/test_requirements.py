@@ -39,23 +39,22 @@ def make(folder, *words):
     return subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.parametrize("python", ["3.10", "3.11", "3.14", "3.15"])
+@pytest.mark.parametrize("python", ["3.13", "3.14", "3.15"])
 def test_make_takes_the_pythons_that_the_package_takes(tmp_path, python):
     made, is_taken = make_venv(tmp_path, python), python in SpecifierSet(PROJECT["requires-python"])
 
-    assert is_taken == (python in ("3.11", "3.14"))
+    assert is_taken == (python == "3.14")
     assert (made.returncode == 0, (tmp_path / ".venv").exists()) == (is_taken, is_taken)
     assert is_taken or "PYTHON=" in made.stdout
 
 
 def test_a_venv_of_another_python_is_not_used_in_silence(tmp_path):
-    for python, fits in (("3.13", True), ("3.13", True), ("3.14", False)):
-        made = make_venv(tmp_path, python)
-        assert (made.returncode == 0, "rm -rf .venv" not in made.stderr) == (fits, fits)
+    assert make_venv(tmp_path, "3.14").returncode == 0
     assert make(tmp_path).returncode == 0
 
-    (tmp_path / ".venv" / "pyvenv.cfg").write_text("version = 3.15.0")
-    assert "rm -rf .venv" in make(tmp_path).stderr
+    for other in ("3.13.1", "3.15.0"):
+        (tmp_path / ".venv" / "pyvenv.cfg").write_text(f"version = {other}")
+        assert "rm -rf .venv" in make(tmp_path).stderr
 
 
 def test_no_later_rocksdict_is_taken_than_the_tested_one():

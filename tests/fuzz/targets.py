@@ -391,7 +391,7 @@ def mutated(target: str, data: bytes, random: Random) -> bytes:
     prefix = data[:start] if random.random() < 0.9 else random.randbytes(start)
     try:
         return prefix + orjson.dumps(mutate(document, random))
-    except (TypeError, orjson.JSONEncodeError):  # too deep, or an integer over 64 bits
+    except TypeError, orjson.JSONEncodeError:  # too deep, or an integer over 64 bits
         return data
 
 

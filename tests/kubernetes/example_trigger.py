@@ -20,7 +20,7 @@ def apply_the_example(pool, image, folder):
         shutil.copytree(ROOT / "examples" / name, folder / "examples" / name)
     deployment = folder / "examples" / "triggers" / "deployment.yaml"
     text = re.sub(r".*# Leave it out on OpenShift.*\n", "", deployment.read_text())
-    deployment.write_text(text.replace("python:3.13-slim", image))
+    deployment.write_text(text.replace("python:3.14-slim", image))
     run_page_in(pool, PAGE, folder, only="apply")
 
 

@@ -105,7 +105,7 @@ def of_parser(name, parser):
 def _takes(convert, word):
     try:
         convert(word)
-    except (ValueError, argparse.ArgumentTypeError):
+    except ValueError, argparse.ArgumentTypeError:
         return False
     return True
 

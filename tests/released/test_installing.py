@@ -83,7 +83,7 @@ def test_it_serves_when_installed_as_the_readme_says(way, tmp_path):
     assert refused.returncode == 1 and "pip install '.[operator]'" in refused.stderr
 
 
-def resolved(platform, python, *options):
+def resolved(platform, *options):
     """The versions that uv picks for this project elsewhere. It asks the index that pip would."""
     settings = pip_settings()
     variables = {"MACOSX_DEPLOYMENT_TARGET": "13.0"}
@@ -92,7 +92,7 @@ def resolved(platform, python, *options):
             variables[of_uv] = settings[of_pip]
     words = [sys.executable, "-m", "uv", "pip", "compile", "pyproject.toml", "--no-annotate"]
     words += ["--no-header", f"--python={sys.executable}", f"--python-platform={platform}"]
-    return set(run([*words, f"--python-version={python}", *options], ROOT, **variables).split())
+    return set(run([*words, *options], ROOT, **variables).split())
 
 
 @functools.cache
@@ -103,23 +103,22 @@ def pip_settings():
     return dict(each.groups() for each in found if each)
 
 
-@pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14"])
 @pytest.mark.parametrize("processor", ["x86_64", "aarch64"])
 @pytest.mark.parametrize("system", ["apple-darwin", "manylinux_2_28"])
-def test_every_dependency_has_a_wheel(system, processor, python):
-    wheels = resolved(f"{processor}-{system}", python, "--only-binary=:all:")
+def test_every_dependency_has_a_wheel(system, processor):
+    wheels = resolved(f"{processor}-{system}", "--only-binary=:all:")
 
     # Left to itself, pip builds a newer version from source rather than take an older wheel.
-    assert resolved(f"{processor}-{system}", python, "--offline") == wheels
+    assert resolved(f"{processor}-{system}", "--offline") == wheels
     has_faiss = any(each.startswith("faiss-cpu==") for each in wheels)
-    assert has_faiss or (system, processor, python) == ("apple-darwin", "aarch64", "3.14")
+    assert has_faiss or (system, processor) == ("apple-darwin", "aarch64")
 
 
 @pytest.mark.parametrize("release, count", [("22.6.0", 0), ("23.0.0", 1), ("25.1.0", 1)])
-def test_apple_silicon_has_faiss_with_python_3_14_from_macos_14_on(release, count):
+def test_apple_silicon_has_faiss_from_macos_14_on(release, count):
     """uv does not know the release of another platform, so this is not seen above."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     mac = {"sys_platform": "darwin", "platform_machine": "arm64", "platform_release": release}
     needed = [Requirement(each) for each in project["dependencies"] if each.startswith("faiss")]
 
-    assert sum(each.marker.evaluate(mac | {"python_version": "3.14"}) for each in needed) == count
+    assert sum(each.marker.evaluate(mac) for each in needed) == count

@@ -179,9 +179,9 @@ class ExpiringItems:
         self._world.record("endings", "put", name, str(ends))
         try:
             await execute(gateway, "PutItem", {"TableName": ENDING.name, "Item": item})
-        except (ServiceUnavailable, ResourceNotFoundException, ThrottlingException):
+        except ServiceUnavailable, ResourceNotFoundException, ThrottlingException:
             outcome = "not done"
-        except (InternalServerError, DynamoDBError):
+        except InternalServerError, DynamoDBError:
             outcome = "unknown"
         else:
             outcome = "ok"

@@ -221,7 +221,7 @@ class Workload:
             answer = orjson.loads(await execute(gateway, operation, body))
         except ConditionalCheckFailedException:
             return "ok", False
-        except (ServiceUnavailable, ResourceNotFoundException, ThrottlingException):
+        except ServiceUnavailable, ResourceNotFoundException, ThrottlingException:
             return "not_done", None  # The gateway says that it was not begun, and is held to it.
         except InternalServerError:
             return "unknown", None

@@ -240,7 +240,7 @@ class Connection:
         """One request; a connection that the server has closed since is opened again once."""
         try:
             return self._send(method, path, body, headers)
-        except (http.client.RemoteDisconnected, BrokenPipeError, ConnectionResetError):
+        except http.client.RemoteDisconnected, BrokenPipeError, ConnectionResetError:
             self.connection.close()
             return self._send(method, path, body, headers)
 

@@ -15,9 +15,8 @@ from contextvars import copy_context
 from dataclasses import dataclass
 from heapq import heappop, heappush
 from selectors import SelectSelector
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 RESOLUTION_SECONDS = 1e-9
 CLEANUP_SECONDS = 60.0
 
@@ -115,7 +114,7 @@ class VirtualTimeLoop(asyncio.SelectorEventLoop):
                 continue
             try:
                 call._context.run(call._callback, *call._args)
-            except (SystemExit, KeyboardInterrupt):
+            except SystemExit, KeyboardInterrupt:
                 raise
             except BaseException as error:  # noqa: BLE001  # The handler gets it, as in asyncio.
                 message = f"Exception in callback {call._callback!r}"
@@ -135,7 +134,7 @@ class VirtualTimeLoop(asyncio.SelectorEventLoop):
         return self.jumping.now
 
 
-def run(main: Coroutine[Any, Any, T], loop_factory=VirtualTimeLoop) -> T:
+def run[T](main: Coroutine[Any, Any, T], loop_factory=VirtualTimeLoop) -> T:
     """Run a coroutine to its end in virtual time. Tasks that it leaves behind are cancelled."""
     with asyncio.Runner(loop_factory=loop_factory) as runner:
         try:

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum, IntEnum
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 NO_REPLICA: Final = 0  # instead of a vote or a leader: nobody
 NO_CONTEXT: Final = 0  # instead of a read context: no read waits for the answer
@@ -291,7 +291,7 @@ class Quiesce:
         self.commit = commit
 
 
-Message: TypeAlias = (
+type Message = (
     RequestVote
     | RequestVoteResponse
     | AppendEntries

@@ -1,7 +1,7 @@
 # Two tables, and a function that `stator local --run-functions` calls for each new order.
 Transform: AWS::Serverless-2016-10-31
 Globals:
-  Function: {Runtime: python3.13, Timeout: 10}
+  Function: {Runtime: python3.14, Timeout: 10}
 Resources:
   Orders:
     Type: AWS::DynamoDB::Table

@@ -178,7 +178,7 @@ def holds_keys(path: Path) -> bool:
     """Return whether the path could be given as the file of access keys."""
     try:
         return path.is_file() and bool(read_keys(path))
-    except (AccessKeysRefused, OSError):
+    except AccessKeysRefused, OSError:
         return False
 
 

@@ -202,7 +202,7 @@ def read_date(claim: Claim) -> tuple[bytes, float]:
             moment = moment.replace(tzinfo=UTC)
         seconds = moment.timestamp()
         return basic_format(seconds), seconds
-    except (ValueError, IndexError, TypeError, OverflowError, OSError):
+    except ValueError, IndexError, TypeError, OverflowError, OSError:
         raise IncompleteSignatureException(
             f"Date must be in ISO-8601 'basic format'. Got '{text(claim.date)}'. "
             "See http://en.wikipedia.org/wiki/ISO_8601"

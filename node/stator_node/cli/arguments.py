@@ -12,7 +12,7 @@ import os
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from stator_core import format_level
 from stator_core.features.capacity.strict.rules import EASY, STRICT
@@ -51,7 +51,6 @@ NODE_NAMES = "a node's id, a prefix of its id, or its zone"
 PARTITION_NAMES = "a partition's number, as `status` shows it"
 CLUSTER_FOLDER = Path("data")
 BY_ENDPOINT = ("status", "backups", "callers", "hot")  # These actions of `cluster` only read.
-S = TypeVar("S", bound=ServerSettings)
 
 
 def _add_features(parser: argparse.ArgumentParser, server: str) -> None:
@@ -62,7 +61,7 @@ def _add_features(parser: argparse.ArgumentParser, server: str) -> None:
     parser.set_defaults(of_features=["of_features", *(it.dest for it in parser._actions[first:])])
 
 
-def _server(
+def _server[S: ServerSettings](
     kind: type[S], parser: argparse.ArgumentParser, parsed: argparse.Namespace, **made: Any
 ) -> S:
     own = [flags.settings(parser, parsed) for flags in features.flags_of(parsed.command)]

@@ -6,9 +6,7 @@ import argparse
 from collections.abc import Callable, Iterable
 from dataclasses import fields
 from importlib import import_module
-from typing import Any, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import Any, NamedTuple
 
 
 class Command(NamedTuple):
@@ -25,7 +23,7 @@ def run_of(module: str) -> Callable[[Any], int]:
     return lambda settings: int(import_module(module).run(settings))
 
 
-def settings_from(
+def settings_from[T](
     kind: type[T], parsed: argparse.Namespace, read: Iterable[str] = (), **made: Any
 ) -> T:
     """Each member of the dataclass has the flag of its name, unless it is among `made`.
@@ -39,6 +37,6 @@ def settings_from(
     return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
 
 
-def unchecked(kind: type[T]) -> Callable[[argparse.ArgumentParser, argparse.Namespace], T]:
+def unchecked[T](kind: type[T]) -> Callable[[argparse.ArgumentParser, argparse.Namespace], T]:
     """`Command.settings` for a command whose arguments all go together."""
     return lambda _, parsed: settings_from(kind, parsed)

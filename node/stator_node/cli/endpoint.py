@@ -69,7 +69,7 @@ class Endpoint:
             raise Refused(f"{self._url} is not trusted ({why}); {hint}") from None
         except OSError as error:
             raise Unanswered(f"no answer from {self._url}: {error}") from None
-        except (ValueError, orjson.JSONEncodeError):  # Their texts may show a session token.
+        except ValueError, orjson.JSONEncodeError:  # Their texts may show a session token.
             raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
         answer = object_of(text)
         if status == 200 and answer is not None:
@@ -85,7 +85,7 @@ class Endpoint:
         try:
             url, tls = f"{self._parts.scheme}://{self._parts.netloc}/", self._trust or self._tls()
             return fetch("HEAD", url, self._seconds, tls=tls).status == 200
-        except (OSError, ValueError, Refused):
+        except OSError, ValueError, Refused:
             return False
 
     def _tls(self) -> ssl.SSLContext | None:

@@ -11,7 +11,7 @@ import contextvars
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
-from typing import Any, Generic, Literal, NamedTuple, Self, TypeVar
+from typing import Any, Literal, NamedTuple, Self
 
 from stator_node.client import plans
 from stator_node.client.batches import Batch, Write, WriteQueue, identity_of, write_batch
@@ -21,7 +21,6 @@ from stator_node.client.plain import from_item, to_item
 from stator_node.client.plans import AsyncCall, BlockingCall, Call, Plan
 from stator_node.client.wrong_values import NotInContract
 
-Item = TypeVar("Item", bound=Mapping[str, Any])
 INTERRUPTIONS = (asyncio.CancelledError, KeyboardInterrupt)
 
 
@@ -104,7 +103,7 @@ class _Writer:
             interruption.add_note(f"{count} writes to {self._table_name} may not have happened")
 
 
-class BatchWriter(_Writer, Generic[Item]):
+class BatchWriter[Item: Mapping[str, Any]](_Writer):
     """Writes to one table in batches, within `async with`. Tasks may share it.
 
     `put` and `delete` return before the write is done, and wait only while the writer is full.
@@ -163,7 +162,7 @@ class BatchWriter(_Writer, Generic[Item]):
         self._under_way[asyncio.create_task(plans.run(self._call, plan))] = batch
 
 
-class BlockingBatchWriter(_Writer, Generic[Item]):
+class BlockingBatchWriter[Item: Mapping[str, Any]](_Writer):
     """Writes to one table in batches, within `with`. Threads may share it.
 
     `put` and `delete` return before the write is done, and wait only while the writer is full.

@@ -9,11 +9,9 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Iterator
-from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from stator_core.errors import DynamoDBError
-
-Result = TypeVar("Result")
 
 
 class Call(NamedTuple):
@@ -24,9 +22,9 @@ class Call(NamedTuple):
     timeout_seconds: float | None = None
 
 
-Plan: TypeAlias = Generator[Call | float, Any, Result]
-AsyncCall: TypeAlias = Callable[[str, dict[str, Any], float | None], Awaitable[dict[str, Any]]]
-BlockingCall: TypeAlias = Callable[[str, dict[str, Any], float | None], dict[str, Any]]
+type Plan[Result] = Generator[Call | float, Any, Result]
+type AsyncCall = Callable[[str, dict[str, Any], float | None], Awaitable[dict[str, Any]]]
+type BlockingCall = Callable[[str, dict[str, Any], float | None], dict[str, Any]]
 
 
 class Cursor(Protocol):
@@ -38,7 +36,7 @@ class Cursor(Protocol):
         """Move on, and return what the application gets of the answer to `next_call`."""
 
 
-async def run(call: AsyncCall, plan: Plan[Result]) -> Result:
+async def run[Result](call: AsyncCall, plan: Plan[Result]) -> Result:
     try:
         step = next(plan)
         while True:
@@ -57,7 +55,7 @@ async def run(call: AsyncCall, plan: Plan[Result]) -> Result:
         return result
 
 
-def run_blocking(call: BlockingCall, plan: Plan[Result]) -> Result:
+def run_blocking[Result](call: BlockingCall, plan: Plan[Result]) -> Result:
     try:
         step = next(plan)
         while True:

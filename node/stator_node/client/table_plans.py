@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, TypeAlias, TypedDict
+from typing import Any, TypedDict
 
 from stator_core.errors import ConditionalCheckFailedException
 from stator_core.limits import BATCH_GET_KEYS_MAX
@@ -15,8 +15,8 @@ from stator_node.client.plain import from_item, to_item
 from stator_node.client.plans import Call, Plan
 from stator_node.client.wrong_values import NotInContract
 
-PlainInput: TypeAlias = Mapping[str, Any]
-Plain: TypeAlias = dict[str, Any]
+type PlainInput = Mapping[str, Any]
+type Plain = dict[str, Any]
 
 
 class Options(TypedDict, total=False):

@@ -8,9 +8,7 @@ ends in `Input` is the wider type that a request accepts, and the type without t
 
 import datetime
 from collections.abc import Iterable, Mapping, Set
-from typing import Literal, Required, TypeAlias
-
-from typing_extensions import ReadOnly, TypedDict
+from typing import Literal, ReadOnly, Required, TypeAlias, TypedDict
 
 from stator_core.errors import CancellationReason as CancellationReason
 from stator_core.errors import ThrottlingReason as ThrottlingReason

@@ -38,6 +38,6 @@ def data_files(path: Path) -> list[Path]:
         try:
             if line.strip() and (entry := orjson.loads(line))["itemCount"]:
                 files.append(manifest.parent / "data" / PurePosixPath(entry["dataFileS3Key"]).name)
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             raise Unreadable(f"Line {number} of {manifest} does not describe a file") from None
     return files

@@ -204,5 +204,5 @@ def _unescaped(text: str) -> str:
         return text
     try:  # By way of UTF-16, which joins the halves of surrogate pairs.
         return _ESCAPE.sub(character, text).encode("utf-16", "surrogatepass").decode("utf-16")
-    except (KeyError, ValueError, OverflowError):
+    except KeyError, ValueError, OverflowError:
         raise Unreadable(f"No Ion: {shown(text)} has a wrong escape") from None

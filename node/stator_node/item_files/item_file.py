@@ -158,7 +158,7 @@ class ItemFile:
             how = "by --seed-option encoding=NAME" if self._is_seed else "under Encoding"
             cause = f"{as_sentence(error.cause)}, or name its encoding {how}, such as cp1252."
             raise WrongText(error.line, cause) from None
-        except (LookupError, ValueError):
+        except LookupError, ValueError:
             cause = f"{quoted(self._encoding)} is no encoding. Name one such as cp1252 or cp932."
             raise WrongText(1, cause) from None
 

@@ -87,7 +87,7 @@ def wrong_at(text: str, at: int, cause: str) -> WrongText:
         at, cause = len(before), "The JSON ends too early"
     elif found in "}]" and before.endswith(","):
         at, cause = len(before) - 1, "Remove this last comma"
-    elif cause.startswith("Illegal trailing comma"):  # From Python 3.13 on, `at` is the comma.
+    elif cause.startswith("Illegal trailing comma"):  # `at` is the comma.
         cause = "Remove this last comma"
     elif cause == "Invalid control character":
         cause = r"A string is not closed, or has a tab or line end. Write those as \t and \n"

@@ -32,7 +32,7 @@ def changes(store: ItemStore) -> Iterator[list[Operation]]:
         for key, stored in store.cursor("meta", prefix, successor(prefix)):
             try:
                 payload = orjson.dumps(table.to_json(descriptor_in(key, stored)))
-            except (item_format.Damaged, ValueError):
+            except item_format.Damaged, ValueError:
                 continue  # The catalog names it when it is read.
             if payload != item_format.payload_of(key, stored):
                 yield [("meta", key, item_format.encode_record(key, payload))]
@@ -45,7 +45,7 @@ def revisions(store: ItemStore) -> Iterator[list[Operation]]:
         for key, stored in store.cursor("meta", prefix, successor(prefix)):
             try:
                 record = descriptor_in(key, stored)
-            except (item_format.Damaged, ValueError):
+            except item_format.Damaged, ValueError:
                 continue
             if record.revision > MIGRATED_REVISIONS:
                 continue

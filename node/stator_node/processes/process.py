@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Awaitable, Coroutine, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import uvloop
 
@@ -33,8 +33,6 @@ from stator_node.telemetry.log_level import DEFAULT_LEVEL, LOG_LEVEL
 from stator_node.telemetry.loop_lag import LoopLag
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
-
-T = TypeVar("T")
 
 # A sync runs in a thread that gives the interpreter back when it ends; the default of 5 ms would
 # let that thread wait for its turn longer than the disk took.
@@ -104,7 +102,7 @@ async def first_of(*happenings: Awaitable[object]) -> None:
             task.cancel()
 
 
-async def unless(stopped: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
+async def unless[T](stopped: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
     """Return the work's result, or cancel it and return None if the event is set first."""
     working = asyncio.create_task(work)
     await first_of(working, stopped.wait())

@@ -578,5 +578,5 @@ def _check_entry(
             findings.add(f"{where}: the entry of item {key} is missing")
         elif orjson.loads(item_format.payload_of(change.put_key, stored)) != change.entry:
             findings.add(f"{where}: the entry of item {key} differs from the item")
-    except (StorageFailed, Damaged, ValueError):
+    except StorageFailed, Damaged, ValueError:
         return  # The damaged file, or entry, is named by the scan of it.

@@ -10,7 +10,7 @@ and implement `control` and `gateway`. One that reaches the items in two ways ov
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
     from stator_node.roles.storage import StorageRole
-
-F = TypeVar("F", bound="Feature")
 
 
 class Feature:
@@ -34,7 +32,7 @@ class Feature:
     gateway_name = ""  # If it is set, a gateway calls itself so in its cluster.
     of_process: Sequence[Feature] = ()  # all features, itself among them
 
-    def find(self, kind: type[F]) -> F:
+    def find[F: Feature](self, kind: type[F]) -> F:
         """Return the feature of this kind in the same process."""
         return next(each for each in self.of_process if isinstance(each, kind))
 

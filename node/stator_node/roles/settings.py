@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.engine.object_store.settings import StoreSettings
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from stator_node.engine.transport.links import Address
     from stator_node.roles.steps import Step
 
-T = TypeVar("T")
 Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
 
 
@@ -64,7 +63,7 @@ class ServerSettings:
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     features: dict[type, Any] = field(default_factory=dict)
 
-    def of(self, kind: type[T]) -> T | None:
+    def of[T](self, kind: type[T]) -> T | None:
         """Return a feature's settings, or None if this server lacks its flags or has it off."""
         return self.features.get(kind)
 

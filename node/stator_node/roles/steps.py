@@ -63,7 +63,7 @@ class OwnClient:
                 return await self.call("BatchWriteItem", body | {SKIP_VIOLATIONS: True})
             except THROTTLED:
                 return {"UnprocessedItems": body["RequestItems"]}
-            except (InternalServerError, ServiceUnavailable):
+            except InternalServerError, ServiceUnavailable:
                 if (failures := failures + 1) == FAILURES_MAX:
                     raise
             await asyncio.sleep(next(pauses))

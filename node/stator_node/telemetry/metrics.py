@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import replace
 from itertools import chain, islice
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.exposition import SERIES_MAX, Family, taken, text_of
@@ -25,7 +25,6 @@ logger = logging.getLogger(__name__)
 
 LAST_PUSH_SECONDS: Final = 1.0
 
-T = TypeVar("T")
 Collect = Callable[[], Iterable[Family]]
 Fetch = Callable[[], Coroutine[Any, Any, Iterable[Family]]]
 
@@ -97,7 +96,7 @@ class Metrics:
         await asyncio.to_thread(provider.shutdown, LAST_PUSH_SECONDS * 1_000)
 
 
-async def in_slices(values: Iterable[T]) -> list[T]:
+async def in_slices[T](values: Iterable[T]) -> list[T]:
     """Return the values as a list, and let the loop serve others while they are computed."""
     scheduler, found = running_scheduler(), []
     await scheduler.give_way(WorkClass.PAGES)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
-from typing import Final, ParamSpec, TypeVar
+from typing import Final
 
 from opentelemetry import trace
 from opentelemetry.context import Context
@@ -23,8 +23,6 @@ from stator_node.interfaces import TraceParent
 from stator_node.pending import Pending
 from stator_node.telemetry.sampling import NEW_TRACE, Sampler
 
-T = TypeVar("T")
-P = ParamSpec("P")
 Attributes = Mapping[str, AttributeValue]
 
 _STEP: Final[ContextVar[Step | None]] = ContextVar("step", default=None)
@@ -70,7 +68,7 @@ class Step:
         context = trace.set_span_in_context(self.span, Context())
         return Step(self.tracer, self.tracer.spans.start_span(name, context, kind, attributes))
 
-    def run(self, work: Callable[P, T], *arguments: P.args, **named: P.kwargs) -> T:
+    def run[**P, T](self, work: Callable[P, T], *arguments: P.args, **named: P.kwargs) -> T:
         """Call `work` with this step as the current one."""
         before = _STEP.set(self)
         self.running += 1
@@ -80,7 +78,7 @@ class Step:
             self.running -= 1
             _STEP.reset(before)
 
-    def carry(
+    def carry[T](
         self, pending: Pending[T], ended: Callable[[BaseException | None], None]
     ) -> Pending[T]:
         """The same result, whose listener runs in this step. `ended` hears of it first."""

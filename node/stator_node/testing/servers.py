@@ -96,7 +96,7 @@ class Servers:
             self._parent.stdin.write(f"{json.dumps(request)}\n".encode())
             self._parent.stdin.flush()
             return json.loads(self._parent.stdout.readline())
-        except (BrokenPipeError, ValueError):
+        except BrokenPipeError, ValueError:
             why = _end_of(self._end_parent())
             raise StatorFailed(f"The process that starts Stator has ended: {why}.") from None
         except BaseException:  # After a timeout or Ctrl-C, the next answer would be this one's.

@@ -76,7 +76,7 @@ def overdue(cause: str) -> Condition:
 def _zone(name: str) -> ZoneInfo:
     try:
         return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         text = f"spec.timeZone: {name!r} is no time zone: name one such as Europe/Berlin or UTC"
         raise Blocked("InvalidSchedule", text) from None
 

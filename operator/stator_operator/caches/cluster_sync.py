@@ -86,7 +86,7 @@ class ClusterSync:
             while True:
                 try:
                     caches = await self._caches(address.pool, must_list=must_list or bool(tried))
-                except (NotFound, RoleLacksRule):
+                except NotFound, RoleLacksRule:
                     await ask(address, "PUT", PATH, {"refusal": NOT_INSTALLED})
                     return False
                 path = f"{PATH}?kept={','.join(await self._kept(address.pool, caches))}"

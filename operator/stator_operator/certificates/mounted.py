@@ -86,7 +86,7 @@ def mounted_of(secret: Object | None) -> Mounted | None:
             datetime.fromisoformat(changed).timestamp() if changed else 0.0,
         )
         mounted.observed()
-    except (Unreadable, ValueError):
+    except Unreadable, ValueError:
         return None
     return mounted
 

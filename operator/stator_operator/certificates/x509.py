@@ -112,7 +112,7 @@ def names_of(certificate: bytes) -> list[str]:
     try:
         extensions = x509.load_pem_x509_certificate(certificate).extensions
         names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except (ValueError, x509.ExtensionNotFound):
+    except ValueError, x509.ExtensionNotFound:
         raise Unreadable("no certificate with names in PEM") from None
     return names.get_values_for_type(x509.DNSName)
 
@@ -135,7 +135,7 @@ def _read(pair: KeyPair) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
     try:
         certificate = x509.load_pem_x509_certificate(pair.certificate)
         key = serialization.load_pem_private_key(pair.key, password=None)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise Unreadable("no certificate with its key in PEM") from None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         raise Unreadable("the key is of another kind than this operator makes")

@@ -48,7 +48,7 @@ async def load_configuration() -> Configuration:
 
 
 def _new_client(configuration: Configuration) -> ApiClient:
-    # Python 3.13 verifies strictly, and kubectl does not: the authorities of older EKS and MicroK8s
+    # Python verifies strictly, and kubectl does not: the authorities of older EKS and MicroK8s
     # clusters lack extensions that strict verification asks for. Chain and name are still verified.
     client = ApiClient(configuration)
     context = client.rest_client.ssl_context

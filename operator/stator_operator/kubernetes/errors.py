@@ -97,7 +97,7 @@ def error_of(refusal: ApiException, asked: str) -> ApiError:
     try:
         said = json.loads(received)
         reason, message = str(said.get("reason", "")), str(said.get("message", ""))
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         reason, message = "", received[:200]
     seconds = float(retry_after) if retry_after.isdecimal() else 0.0
     made = _ERRORS.get(status, Unavailable)

@@ -49,7 +49,7 @@ class StatusWriter:
         metadata = {name: body["metadata"][name] for name in ("name", "namespace", "uid")}
         try:
             await self.api.apply_status(new_object(body["kind"], metadata, status=status))
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             return  # It has gone; another of its name has a reconcile of its own.
 
     def _with_names(self, body: Object, conditions: list[Object]) -> list[Object]:

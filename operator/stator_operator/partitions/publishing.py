@@ -68,7 +68,7 @@ class PartitionPublisher:
             return ROUND_SECONDS
         try:
             said = await self.observer.supervisors.ask(supervisor, "GET", "/v1/partitions")
-        except (SupervisorAway, SupervisorRefused):
+        except SupervisorAway, SupervisorRefused:
             await self._without_supervisor(unheard)
             raise
         self._unheard_since.pop((namespace, pool), None)
@@ -127,7 +127,7 @@ class PartitionPublisher:
         body = new_object("Partition", own, status=action.status)
         try:
             known.objects[name] = _needed(await self.api.apply_status(body))
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             known.objects.pop(name, None)  # Somebody has deleted it: it is made again.
 
 

@@ -98,7 +98,7 @@ class Leaders:
             return PROBLEMS_SECONDS
         try:
             told = await self.ask(leader, "GET", "/v1/problems", seconds=PROBE_SECONDS_MAX)
-        except (SupervisorAway, SupervisorRefused):
+        except SupervisorAway, SupervisorRefused:
             return PROBLEMS_SECONDS
         problems = frozenset((each["pod"], each["cause"]) for each in told["problems"])
         if problems != known.problems:

@@ -44,7 +44,7 @@ async def end_if_empty(
             return _why_it_stays(living, kept, witnesses)
         dropping = writer.dropping(found.body["metadata"]["namespace"], found.supervisor)
         await dropping.drop_pool(found.body, evidence)
-    except (SupervisorAway, SupervisorRefused):
+    except SupervisorAway, SupervisorRefused:
         return _UNKNOWN
     except (Refused, WebhookFails) as error:
         return write_refused(error)

@@ -156,7 +156,7 @@ class Observer:
         asked = SupervisorAddress(host, pod.name, HEALTH_PORT), "GET", "/v1/problems"
         try:
             told = await self.supervisors.ask(*asked, seconds=POD_ANSWER_SECONDS)
-        except (SupervisorAway, SupervisorRefused):
+        except SupervisorAway, SupervisorRefused:
             return []
         place = "storage", pod.name, pod.zone, ""
         return [PartProblem(*place, each["cause"], each["detail"]) for each in told["problems"]]

@@ -148,7 +148,7 @@ class _Change:
                     case PatchObject(body, patch):
                         async with self._admitting(pool, body, entry):
                             await self._patch(body, patch, entry)
-            except (Conflict, NotFound):
+            except Conflict, NotFound:
                 continue  # Somebody else was faster: look again.
             return
         await self._refuse("ServiceUnavailable", f"Table {name} changes too fast at this moment")

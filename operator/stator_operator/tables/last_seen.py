@@ -32,7 +32,7 @@ def last_seen(body: Object) -> LastSeen:
     """Parse the annotation. One that is malformed or copied from another object counts as none."""
     try:
         members = json.loads(body["metadata"]["annotations"][LAST_SEEN_ANNOTATION])
-    except (KeyError, ValueError, RecursionError):
+    except KeyError, ValueError, RecursionError:
         return LastSeen()
     match members:
         case {"revision": int(revision), "generation": int(generation), "table_id": str(table_id)}:

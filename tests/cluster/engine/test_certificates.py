@@ -89,7 +89,7 @@ def answers_plainly(port: int) -> bool:
         plain.sendall(bytes(64))
         try:
             return plain.recv(1) not in (b"", b"\x15")  # the first byte of a TLS alert
-        except (TimeoutError, ConnectionResetError):
+        except TimeoutError, ConnectionResetError:
             return False
 
 

@@ -86,7 +86,7 @@ def write(endpoint, name, wanted, count=3000):
                 wanted[key] = name
             else:
                 endpoint.delete(key)
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             break
     return key
 

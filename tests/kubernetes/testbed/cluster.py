@@ -249,7 +249,7 @@ class Cluster:
     def _is_ready(self, node: Node) -> bool:
         try:
             status = self.control_plane.api.request("GET", f"/api/v1/nodes/{node.name}")["status"]
-        except (Refused, OSError):
+        except Refused, OSError:
             return False
         conditions = status.get("conditions", ())
         return any((each["type"], each["status"]) == ("Ready", "True") for each in conditions)

@@ -37,7 +37,7 @@ RELEASED = "localhost/stator:{}"
 COMMAND_SECONDS = 1_800.0  # Compiling on a busy machine takes longest.
 ARCHIVES_KEPT = 8  # the latest release's, today's, and some of the last commits
 # By the version of Python: the Debian that has it.
-SUITES = {"3.13": "trixie"}
+SUITES = {"3.14": "forky"}
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
 BUILDER_PACKAGES = f"{BASE_PACKAGES},gcc,libc6-dev,libpython3-dev"
@@ -210,7 +210,7 @@ def mirror() -> list[str]:
     command = ["apt-get", "indextargets", "--format", "$(REPO_URI)", *of_debian]
     try:
         return subprocess.check_output(command, text=True).split()[:1]
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return []
 
 

@@ -55,7 +55,7 @@ class Reader:
         time.sleep(max(0.0, self._answered.get(words, 0.0) + AGAIN_SECONDS - time.monotonic()))
         try:
             answers = [self._api.request("GET", path) for path in paths]
-        except (Refused, OSError, ValueError):
+        except Refused, OSError, ValueError:
             return None
         finally:
             self._answered[words] = time.monotonic()

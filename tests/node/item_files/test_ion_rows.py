@@ -3,6 +3,7 @@
 from decimal import Decimal
 
 import pytest
+from amazon.ion import simpleion
 
 from stator_node.features.backups.files.writing import item_line
 from support.backups.file_rows import EVERY_TYPE, boat, read
@@ -12,7 +13,6 @@ PIP = '{Item:{name:"Pip",berth:12.}}'
 
 @pytest.mark.parametrize("indent", [None, "  "])
 def test_amazons_library_reads_what_is_written_and_writes_what_is_read(indent):
-    simpleion = pytest.importorskip("amazon.ion.simpleion", reason="none for Python 3.14")
     line = item_line("ION", EVERY_TYPE)
     theirs = simpleion.loads(line)
 

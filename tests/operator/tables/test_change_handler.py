@@ -427,7 +427,7 @@ async def taken_up_killed_at(kept: Kept, number: int, *, after: bool) -> bool:
     was_killed = False
     try:
         await task
-    except (asyncio.CancelledError, ApiError):
+    except asyncio.CancelledError, ApiError:
         was_killed = True
     kept.server.answers, kept.server.happens = lambda _: None, lambda _: None
     if was_killed:

@@ -91,7 +91,7 @@ class Clients:
         self._history.invoke(process, name, key, argument)
         try:
             outcome, result = "ok", await work()
-        except (ServiceUnavailable, ResourceNotFoundException):
+        except ServiceUnavailable, ResourceNotFoundException:
             outcome, result = "not_done", None
         except DynamoDBError as error:
             if error.name() != "InternalServerError":

@@ -121,7 +121,7 @@ class Request:
             answer = await client.once(
                 self._copy.region, operation, body, gateway=self._gateway, **options
             )
-        except (Refused, NotDone):
+        except Refused, NotDone:
             self._settle()
             raise
         self._settle()

@@ -101,7 +101,7 @@ class Writer:
             while not self._ended.is_set():
                 self.chance.choice(actions)(connection)
                 self.acknowledged += 1
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return  # The server is gone. What was under way stays in `known` with two states.
         except Refused as error:
             self.refused = str(error)

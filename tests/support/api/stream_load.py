@@ -54,7 +54,7 @@ class Counter:
                         number += 1
                         client.put_item(TableName=TABLE, Item=item(self.name, number))
                         self.acknowledged = number
-                except (BotoCoreError, ClientError):
+                except BotoCoreError, ClientError:
                     self._stopped.wait(0.1)  # Killed, or between two leaders.
         finally:
             client.close()

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import functools
-from typing import Literal, get_args, get_origin
+from typing import Literal, get_args, get_origin, get_type_hints, is_typeddict
 
 import boto3
 from botocore import xform_name
 from botocore.awsrequest import AWSResponse
-from typing_extensions import get_type_hints, is_typeddict
 
 from stator_core.errors import DynamoDBError
 from stator_node.client import BlockingClient, NotInContract, RetryPolicy, types

@@ -71,6 +71,6 @@ class S3Server:
                 self.client.create_bucket(Bucket=BUCKET)
             self.client.put_object(Bucket=BUCKET, Key="first", Body=b"x")
             self.client.delete_object(Bucket=BUCKET, Key="first")
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             return False
         return True

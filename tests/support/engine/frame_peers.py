@@ -11,7 +11,7 @@ import ssl
 import struct
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 import uvloop
 
@@ -22,14 +22,13 @@ from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.server import FrameServer, Request
 from stator_node.pending import Pending
 
-T = TypeVar("T")
 HOST = "127.0.0.1"
 CLUSTER = "cluster-1"
 STORY_SECONDS_MAX = 30.0
 RUNNING: list[Pod | BadServer] = []
 
 
-def run(story: Coroutine[Any, Any, T]) -> T:
+def run[T](story: Coroutine[Any, Any, T]) -> T:
     """Run a story to its end on uvloop. Pods and servers that it leaves running are stopped."""
 
     async def bounded() -> T:

@@ -115,5 +115,5 @@ class OpenSearch:
     def _is_up(self) -> bool:
         try:
             return self.ask("GET", "/_cluster/health").get("status") in ("green", "yellow")
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return False

@@ -91,7 +91,7 @@ def item_key_of(table: Table, index: Index, entry_key: bytes) -> bytes:
     """Return the key of an entry's item. A malformed entry gets a key that no item has."""
     try:
         return keys.item_key(table, keys.stored_key_attributes(table, index, entry_key))
-    except (ValueError, LookupError):
+    except ValueError, LookupError:
         return place_key(table.identifier, hash_of(entry_key))
 
 

@@ -119,6 +119,6 @@ def _request_of(table: Table, write: Write, key: bytes) -> WriteRequest:
             request = DeleteItem(table.name, keys.stored_key_attributes(table, None, key))
         if keys.item_key(table, request.key_item()) == key:
             return request
-    except (ValueError, LookupError, DynamoDBError):
+    except ValueError, LookupError, DynamoDBError:
         pass
     raise ValidationException(f"A replicated write is no item with the keys of {table.name}")

@@ -31,7 +31,7 @@ def of_description(described: Value) -> WantedTable:
         regions = definition.other_regions(table)
     except KeyError as error:
         raise described.refused(f"the description lacks {error.args[0]}") from None
-    except (TypeError, AttributeError):
+    except TypeError, AttributeError:
         raise described.refused("this is not what describe-table prints") from None
     own = described["TableArn"].otherwise("").text().split(":")[3:4]
     witnesses = [each["RegionName"].text() for each in described["GlobalTableWitnesses"].items()]

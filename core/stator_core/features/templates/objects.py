@@ -41,7 +41,7 @@ def table_of(found: Value) -> WantedTable:
                 body[name] = {"Enabled": True} | body[name]
     except KeyError as error:
         raise spec.refused(f"{error.args[0]} is missing") from None
-    except (TypeError, AttributeError, IndexError):
+    except TypeError, AttributeError, IndexError:
         raise spec.refused("this is not the spec of a Table") from None
     return WantedTable(found.place, body, manifest=found.json())
 

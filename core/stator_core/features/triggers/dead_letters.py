@@ -101,7 +101,7 @@ def letters_in(items: Iterable[Item]) -> Iterator[Letter]:
                 {"N": str(len(parts))},
             )
             letter.shown()
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             continue
         if is_whole:
             yield letter

@@ -213,7 +213,7 @@ def _read_sqs(status: int, answer: bytes) -> Results | Fault:
         for it in found.get("Failed") or ():
             whose = 400 if it.get("SenderFault") else 500
             results[it["Id"]] = Fault(whose, str(it.get("Code", "")), str(it.get("Message", "")))
-    except (orjson.JSONDecodeError, AttributeError, KeyError, TypeError):
+    except orjson.JSONDecodeError, AttributeError, KeyError, TypeError:
         # Some servers write their errors in the XML of the former protocol, which SNS shares.
         if isinstance(in_xml := _read_sns(status, answer), Fault) and in_xml.code:
             return in_xml
@@ -224,7 +224,7 @@ def _read_sqs(status: int, answer: bytes) -> Results | Fault:
 def _read_sns(status: int, answer: bytes) -> Results | Fault:
     try:
         root = ElementTree.fromstring(answer)
-    except (ElementTree.ParseError, LookupError, ValueError):  # The last two are of encodings.
+    except ElementTree.ParseError, LookupError, ValueError:  # The last two are of encodings.
         return Fault(status, text="the answer is not that of PublishBatch")
 
     def text(element: ElementTree.Element, name: str) -> str:

@@ -157,5 +157,5 @@ def _usual_vector(elements: list[Any]) -> bytes | None:
 def _any_vector(elements: list[Any]) -> bytes:
     try:
         return packed(",".join([canonical(each.get("N") or "") for each in elements]))
-    except (NumberRefused, OverflowError):
+    except NumberRefused, OverflowError:
         raise ValidationException(INVALID_VECTOR) from None

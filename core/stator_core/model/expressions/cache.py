@@ -8,16 +8,14 @@ tree weighs some fifty times its text, whatever the text is.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
-
-Made = TypeVar("Made")
+from typing import Final
 
 # Of all texts of one kind: about 25 MB of trees at the very worst.
 TEXT_CHARACTERS_MAX: Final = 512 * 1024
 TEXT_CHARACTERS_KEPT_MAX: Final = 32 * 1024  # of one entry
 
 
-class ExpressionCache(Generic[Made]):
+class ExpressionCache[Made]:
     """Compiled expressions by key, oldest out first. The hot path reads `entries` directly."""
 
     __slots__ = ("characters", "entries", "weights")

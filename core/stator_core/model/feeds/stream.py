@@ -282,6 +282,6 @@ def read_iterator(text: str) -> ShardIterator:
             raise ValidationException(INVALID_ITERATOR)
         names = content[_ITERATOR.size :]
         shard_id, stream_arn = names[:id_bytes].decode(), names[id_bytes:].decode()
-    except (UnicodeError, binascii.Error):
+    except UnicodeError, binascii.Error:
         raise ValidationException(INVALID_ITERATOR) from None
     return ShardIterator(stream_arn, shard_id, position, issued, reader, bool(skips))

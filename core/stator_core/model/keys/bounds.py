@@ -7,7 +7,7 @@ Invariant: bounds compare as their stored keys do.
 
 from __future__ import annotations
 
-from typing import Final, TypeAlias
+from typing import Final
 
 from stator_core.model.keys.key_format import (
     HASH_BYTES,
@@ -18,7 +18,7 @@ from stator_core.model.keys.key_format import (
     identifier_of,
 )
 
-Bound: TypeAlias = tuple[int, bytes]
+type Bound = tuple[int, bytes]
 
 FIRST_BOUND: Final[Bound] = (0, b"")
 LAST_BOUND: Final[Bound] = (HASH_SPACE, b"")

@@ -11,7 +11,6 @@ keys of both families begin with table and hash, so a partition is one range in 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from stator_core.model.keys.key_format import (
     HASH_BYTES,
@@ -27,7 +26,7 @@ from stator_core.model.keys.key_format import (
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import AttributeValue, Item
 
-Range: TypeAlias = tuple[bytes, bytes]
+type Range = tuple[bytes, bytes]
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,14 +7,14 @@ known, which for the principal's keys is once for each plan.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import Final
 
 from stator_core.model.policies import wildcards
 from stator_core.model.policies.context import SETS, Context, values_of
 from stator_core.model.policies.operators import NULL, Operator
 from stator_core.model.policies.wildcards import Matcher, Template
 
-Test: TypeAlias = Callable[[Context], bool]
+type Test = Callable[[Context], bool]
 
 FOR_ALL: Final = "ForAllValues"
 FOR_ANY: Final = "ForAnyValue"

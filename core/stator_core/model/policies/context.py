@@ -8,10 +8,10 @@ A key that is None or an empty tuple is absent.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, TypeAlias
+from typing import Final
 
-Value: TypeAlias = str | tuple[str, ...]
-Context: TypeAlias = Mapping[str, Value | None]
+type Value = str | tuple[str, ...]
+type Context = Mapping[str, Value | None]
 
 LEADING_KEYS: Final = "dynamodb:leadingkeys"
 ATTRIBUTES: Final = "dynamodb:attributes"

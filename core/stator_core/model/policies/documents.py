@@ -128,7 +128,7 @@ def in_place_of_unreadable(kind: Kind) -> dict[str, Any]:
 def _text_of(document: Mapping[str, Any]) -> str:
     try:  # YAML reads `Version: 2012-10-17` as a date.
         return json.dumps(document, default=str, ensure_ascii=False, separators=(",", ":"))
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         raise PolicyRefused(_WHOLE, "it cannot be written as JSON") from None
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from stator_core.model.policies.checks import Condition, Test
 from stator_core.model.policies.context import Context
@@ -52,7 +52,7 @@ class _Open(NamedTuple):
     needs: frozenset[str]
 
 
-_Answer: TypeAlias = bool | _Open
+type _Answer = bool | _Open
 
 
 def plan(

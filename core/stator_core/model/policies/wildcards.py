@@ -10,7 +10,7 @@ import enum
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from stator_core.model.policies.context import SETS, Context
 
@@ -28,10 +28,10 @@ class Variable:
     default: str | None
 
 
-Pattern: TypeAlias = tuple[str | Wild, ...]
-Template: TypeAlias = tuple[str | Wild | Variable, ...]
-Matcher: TypeAlias = Callable[[str], bool]
-_Run: TypeAlias = list[str | None]  # characters; None stands for any one
+type Pattern = tuple[str | Wild, ...]
+type Template = tuple[str | Wild | Variable, ...]
+type Matcher = Callable[[str], bool]
+type _Run = list[str | None]  # characters; None stands for any one
 
 _MARK: Final = re.compile(r"[*?]|\$\{")
 _VARIABLE: Final = re.compile(

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from binascii import a2b_base64
 from collections.abc import Callable, Iterable
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX
 from stator_core.model.refusals import NumberRefused
@@ -23,8 +23,8 @@ from stator_core.model.values import number
 from stator_core.model.values.number import canonical
 from stator_core.model.values.rules import check_names, check_types, check_value, normalise
 
-AttributeValue: TypeAlias = dict[str, Any]
-Item: TypeAlias = dict[str, AttributeValue]
+type AttributeValue = dict[str, Any]
+type Item = dict[str, AttributeValue]
 
 TOO_LARGE: Final = "Item size has exceeded the maximum allowed size"
 UPDATE_TOO_LARGE: Final = "Item size to update has exceeded the maximum allowed size"

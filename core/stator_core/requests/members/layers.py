@@ -12,7 +12,7 @@ one check. The request's module calls them in DynamoDB's order, which differs be
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final, ParamSpec, TypeVar
+from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.evaluate import Condition, compile_condition
@@ -42,9 +42,6 @@ from stator_core.requests.members.rules import (
     is_read_by_old_layer,
 )
 from stator_core.requests.members.shapes import Oddities, Structure, check, note_oddities
-
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
 
 ENVELOPED: Final = ("PutItem", "UpdateItem", "DeleteItem")
 # Parameters by operation, in DynamoDB's printing order.
@@ -95,7 +92,7 @@ class Reading:
         self._joined = f"{operation}Filter" if operation in RANGES else "Expected"
         check_members(operation, self.body, old_layer)
 
-    def step(
+    def step[**Parameters, Result](
         self,
         action: Callable[Parameters, Result],
         *arguments: Parameters.args,

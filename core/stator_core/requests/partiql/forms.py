@@ -7,7 +7,6 @@ placeholders that it uses and has no needless parentheses, as the usual rules fo
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeAlias
 
 from stator_core.json_types import Body
 from stator_core.model.expressions.substitutions import NAMES, VALUES
@@ -31,7 +30,7 @@ from stator_core.model.expressions.translated import Translated
 from stator_core.requests.partiql.operands import Operands, Values
 
 # An operation, its body, and what makes of its answer the statement's answer or the next step.
-Step: TypeAlias = tuple[str, Body, Callable[[bytes], "bytes | Step"]]
+type Step = tuple[str, Body, Callable[[bytes], bytes | Step]]
 
 
 class Form:

@@ -46,7 +46,7 @@ def decode(token: str, asked: StatementRequest, table: Table) -> Position:
     try:
         raw = b64decode(token, validate=True)
         owner, read, key = orjson.loads(raw[_DIGEST_BYTES:])
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise ValidationException(INVALID) from None
     intact = raw[:_DIGEST_BYTES] == _digest(raw[_DIGEST_BYTES:])
     if not intact or type(read) is not int or (key is not None and not accept_item(key)):

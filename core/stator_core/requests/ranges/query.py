@@ -225,7 +225,7 @@ def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
         ((kind, content),) = value.items()
         table_name = body["TableName"]
         attribute = known_equality(body["KeyConditionExpression"], placeholder)
-    except (KeyError, ValueError, AttributeError, TypeError):
+    except KeyError, ValueError, AttributeError, TypeError:
         return None  # A member is missing, or of another type, or there are several.
     if (
         attribute is None

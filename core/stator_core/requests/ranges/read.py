@@ -15,7 +15,7 @@ is full. Two reads need one thing more:
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 import orjson
 
@@ -34,7 +34,7 @@ from stator_core.model.keys.key_format import (
 )
 from stator_core.model.tables.table import Index, Table
 
-Family: TypeAlias = Literal["items", "indexes"]
+type Family = Literal["items", "indexes"]
 
 NO_INDEX: Final = "The table does not have the specified index: "
 

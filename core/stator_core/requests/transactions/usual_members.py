@@ -42,6 +42,6 @@ def usual_actions(body: Members, kinds: Mapping[str, Kind]) -> list[Asked] | Non
             if not (members.keys() >= kind.required and is_table_name(members["TableName"])):
                 return None
             asked.append((name, members))
-    except (AttributeError, KeyError, ValueError):  # no map; an unknown name; not just one kind
+    except AttributeError, KeyError, ValueError:  # no map; an unknown name; not just one kind
         return None
     return asked

@@ -32,7 +32,7 @@ class LongAnswer:
         self._at = 0
         self._parsed = 0  # characters in this step, including those that were tried in vain
 
-    def steps(self) -> Generator[None, None, None]:
+    def steps(self) -> Generator[None]:
         """Yield before each step."""
         yield None
         self._next_character()

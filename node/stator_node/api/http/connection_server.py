@@ -11,7 +11,7 @@ import socket
 import ssl
 from abc import ABC, abstractmethod
 from functools import partial
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from stator_node import open_files, periodic
 from stator_node.api.http.limits import ServerLimits
@@ -37,10 +37,7 @@ class Sockets(NamedTuple):
     connected: list[socket.socket]
 
 
-C = TypeVar("C", bound=Connection)
-
-
-class ConnectionServer(ABC, Generic[C]):
+class ConnectionServer[C: Connection](ABC):
     _listener: Listener
     _timer: asyncio.TimerHandle
     listens_at_loopback = False  # besides its host

@@ -53,7 +53,7 @@ class Skimmer:
         self._begun, self._stays_open = 0, False
         try:
             self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+        except httptools.HttpParserError, httptools.HttpParserUpgrade:
             return False
         return self._begun == 1 and self._stays_open
 

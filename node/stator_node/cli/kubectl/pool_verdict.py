@@ -51,7 +51,7 @@ def _of_supervisor(kubectl: Kubectl, view: PoolView) -> Verdict:
         printed, reason = error.printed, str(error)  # Only a pool that is well exits with 0.
     try:
         return Verdict.from_json(json.loads(printed))
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return Verdict("", {}, (finding("SupervisorSilent", f"{view.leader}: {reason}"),))
 
 

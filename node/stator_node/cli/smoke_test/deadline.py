@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from stator_node.cli.endpoint import Refused, Unanswered
-
-T = TypeVar("T")
 
 PAUSE_SECONDS = 0.25
 
@@ -31,7 +28,7 @@ class Deadline:
         """Let the present request finish, so that the cleanup sees what it has created."""
         self._is_interrupted = True
 
-    def retry(self, attempt: Callable[[], T]) -> T:
+    def retry[T](self, attempt: Callable[[], T]) -> T:
         """Raises Interrupted, or Refused with the last obstacle."""
         obstacle = "the earlier requests took too long"
         while time.monotonic() < self._end:

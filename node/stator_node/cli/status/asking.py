@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.json_types import Json
 from stator_node.cli.endpoint import Call, Refused, Unanswered
@@ -21,7 +21,6 @@ DENIALS: Final = (
     *("AccessDeniedException", "UnrecognizedClientException", "InvalidSignatureException"),
     *("ExpiredTokenException", "IncompleteSignatureException"),
 )
-T = TypeVar("T")
 
 
 def ask_all(
@@ -49,7 +48,7 @@ def _ask(call: Call, operation: str) -> Json | Refused:
         if (operation, error.error_name) == ("StatorDescribeReplication", "ValidationException"):
             return {"Tables": []}  # This is how a server without Regions answers.
         return error
-    except (KeyError, TypeError, AttributeError):
+    except KeyError, TypeError, AttributeError:
         return {}  # `judge` reports that this is no answer of Stator's.
 
 
@@ -59,7 +58,7 @@ def _missing(error: Refused, *, is_reached: bool) -> Missing:
     return Missing("Denied" if error.error_name in DENIALS else "Refused", str(error))
 
 
-def _within(seconds: float, jobs: Mapping[str, Callable[[], T]]) -> dict[str, T]:
+def _within[T](seconds: float, jobs: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     """Return the results that come in time. The threads are daemons, so they delay no exit."""
     results: dict[str, T] = {}
 

@@ -39,7 +39,7 @@ def judge(server: str, answers: Mapping[str, Json | Missing]) -> Verdict:
             continue
         try:
             lines[name], of_part = PARTS[name].line(answer), list(PARTS[name].findings(answer))
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             unreadable = Missing("Refused", "the answer does not have the form of Stator's")
             missing.setdefault(unreadable, []).append(name)
         else:

@@ -17,7 +17,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -34,7 +34,6 @@ from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 # The event loop itself may sync a group of up to this many writes: see `sync_pace.py`.
 INLINE_WRITES_MAX: Final = 1
@@ -107,7 +106,7 @@ class Group:
 class WaitObserver(Protocol):
     """Observes which group a traced request waits for. See `traced_waits.py`."""
 
-    def waits(self, group: Group | None, answer: Pending[T]) -> Pending[T]:
+    def waits[T](self, group: Group | None, answer: Pending[T]) -> Pending[T]:
         """Return what to wait on instead of `answer`. `group` is None for a strong read."""
 
     def proposed(self, group: Group) -> None:

@@ -8,14 +8,13 @@ answered at once. After a yield, it must check again whatever may have changed m
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from stator_core.engine.scheduling import WorkClass
 from stator_node.pending import Pending
 from stator_node.scheduler import running_scheduler
 
-T = TypeVar("T")
-RequestSteps = Generator[Pending[Any] | None, None, T]
+type RequestSteps[T] = Generator[Pending[Any] | None, None, T]
 
 STEP_BYTES = 256 * 1024  # of items that a step reads, and perhaps parses
 
@@ -24,7 +23,7 @@ class MoreSteps(Exception):
     """A partition has done part of an idempotent request, and must handle the request again."""
 
 
-def in_steps(steps: RequestSteps[T]) -> T | Pending[T]:
+def in_steps[T](steps: RequestSteps[T]) -> T | Pending[T]:
     """Return the generator's result, at once or later. Raises, or fails with, what it raises."""
     try:
         first = next(steps)
@@ -36,7 +35,9 @@ def in_steps(steps: RequestSteps[T]) -> T | Pending[T]:
     return later
 
 
-def _resume_after(awaited: Pending[Any] | None, steps: RequestSteps[T], later: Pending[T]) -> None:
+def _resume_after[T](
+    awaited: Pending[Any] | None, steps: RequestSteps[T], later: Pending[T]
+) -> None:
     def resume(_ended: object = None) -> None:
         try:
             following = next(steps)

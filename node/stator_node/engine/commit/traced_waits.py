@@ -9,15 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.errors import DynamoDBError
 from stator_node.engine.commit.group_commit import Group
 from stator_node.pending import Pending
 from stator_node.telemetry import spans
 from stator_node.telemetry.spans import Step
-
-T = TypeVar("T")
 
 DISK: Final = "disk sync"
 QUORUM: Final = "quorum"
@@ -32,7 +30,7 @@ class TracedWaits:
         self._name = DISK if after_sync is None else QUORUM
         self._waits: dict[Group, dict[Step, Step]] = {}  # by the request's step
 
-    def waits(self, group: Group | None, answer: Pending[T]) -> Pending[T]:
+    def waits[T](self, group: Group | None, answer: Pending[T]) -> Pending[T]:
         step = spans.current()
         if step is None:
             return answer

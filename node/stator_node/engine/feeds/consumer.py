@@ -23,7 +23,7 @@ import logging
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterator
-from typing import Final, Generic, Self, TypeVar
+from typing import Final, Self
 
 from stator_core.engine.partitions.feed_position import Position
 from stator_core.engine.partitions.state import FeedCursor
@@ -104,7 +104,7 @@ class Consumer(ABC):
                 await self.step()
                 pauses = doubling_pauses(*self.retry_seconds)
                 continue
-            except (NotLeading, NotTaken):
+            except NotLeading, NotTaken:
                 pass
             except (Damaged, ChangeDamaged, StorageDamaged) as error:
                 self.complain(f"{self.damage}: {error}")
@@ -237,10 +237,7 @@ def _check_taken(portion: Portion) -> None:
         raise NotTaken
 
 
-C = TypeVar("C", bound=Consumer)
-
-
-class Consumers(Generic[C]):
+class Consumers[C: Consumer]:
     """Runs one process's consumers of a kind. One that a bug has ended restarts when woken."""
 
     def __init__(self) -> None:

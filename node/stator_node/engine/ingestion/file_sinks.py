@@ -223,7 +223,7 @@ class _Staging:
             files = await self._build(by_seal, run)
             for (seal_name, alike), file in zip(by_seal.items(), files, strict=True):
                 await self._spread(seal_name, alike, file)
-        except (Exception, asyncio.CancelledError):  # Not GeneratorExit: the loop is gone by then.
+        except Exception, asyncio.CancelledError:  # Not GeneratorExit: the loop is gone by then.
             self._drop()
             raise
         if not files[0].items:

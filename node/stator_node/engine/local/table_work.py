@@ -108,7 +108,7 @@ class LocalTableWork:
     def _has_entries(self, family: Family, start: bytes, end: bytes) -> bool:
         try:
             return bool(self._executor.store.cursor(family, start, end).take(1))
-        except (StorageLocked, StorageDamaged):
+        except StorageLocked, StorageDamaged:
             return True
 
     async def fill_index(self, table: Table, index: Index) -> None:

@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Final, TypeVar
+from typing import Final
 
-T = TypeVar("T")
 WRITE_SECONDS: Final = 1.0
 WRITE_BYTES_PER_SECOND: Final = 1 << 20
 
 
-async def hedged(write: Callable[[], Awaitable[T]], size: int) -> T:
+async def hedged[T](write: Callable[[], Awaitable[T]], size: int) -> T:
     """Return the first success of the two. Both must be safe together, and the first may still end.
 
     A failure counts only when the other has failed too, because the other may be its cause.

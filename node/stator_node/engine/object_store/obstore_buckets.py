@@ -13,7 +13,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequen
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import TypeAlias, TypeVar
 
 from obstore import exceptions
 from obstore.store import LocalStore
@@ -35,8 +34,7 @@ from stator_node.engine.object_store.bucket import (
 )
 from stator_node.engine.object_store.settings import Place, StoreSettings
 
-T = TypeVar("T")
-Request: TypeAlias = Callable[[clouds.Client | LocalStore, str], Awaitable[T]]  # takes a path
+type Request[T] = Callable[[clouds.Client | LocalStore, str], Awaitable[T]]  # takes a path
 READ_BYTES = 4 << 20  # for one request, so that a slow reader holds no connection open
 PAGE_NAMES = 1000  # what S3 answers at once
 FOLDER_PAGE_NAMES = 50_000  # A directory has no order, so each page reads all of it.
@@ -164,14 +162,14 @@ class CloudBucket:
         for start in range(0, about["size"], READ_BYTES):
             yield await self._ask(name, partial(part, start), reads=True)
 
-    async def _ask(self, name: str, request: Request[T], *, reads: bool = False) -> T:
+    async def _ask[T](self, name: str, request: Request[T], *, reads: bool = False) -> T:
         """Check a name and send a request for it. `reads` says that it came from a listing."""
         check_name(name)
         self._check_open(name)
         with self._failing(name):
             return await self._send(lambda: request(self._client(), self._place.prefix + name))
 
-    async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def _send[T](self, request: Callable[[], Awaitable[T]]) -> T:
         return await request()
 
     def _client(self) -> clouds.Client | LocalStore:

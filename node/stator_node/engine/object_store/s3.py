@@ -15,7 +15,7 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 from urllib.parse import quote, unquote_plus, urlencode, urlsplit
 from xml.etree import ElementTree
 
@@ -46,7 +46,6 @@ from stator_node.engine.object_store.settings import Place, StoreSettings
 if TYPE_CHECKING:
     from stator_node.http_client import Response
 
-T = TypeVar("T")
 PAGE_BYTES_MAX = 16 << 20
 _ALGORITHMS = {"KMS": "aws:kms", "AES256": "AES256"}  # S3's names for those of DynamoDB
 _AWS_HOST = re.compile(r".+\.amazonaws\.com(\.cn)?")
@@ -69,7 +68,7 @@ class S3Bucket(CloudBucket):
             except NoSuchObject:  # Some stores fail for a missing one, and may skip the rest.
                 await super().delete(some)
 
-    async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def _send[T](self, request: Callable[[], Awaitable[T]]) -> T:
         try:
             return await request()
         except exceptions.GenericError as error:
@@ -187,7 +186,7 @@ class ClientsS3Bucket(S3Bucket):
         lifetime = timedelta(minutes=15)  # as much as S3 lets clocks differ
         return obstore.sign(self._client_at(url), method, "-", lifetime).partition("#")[0]
 
-    async def _ask(self, name: str, request: Request[T], *, reads: bool = False) -> T:
+    async def _ask[T](self, name: str, request: Request[T], *, reads: bool = False) -> T:
         if not (reads and NO_NAME.search(name)):
             return await super()._ask(name, request)
         if _DOTS.search(name):
@@ -239,7 +238,7 @@ def _listed(body: bytes) -> tuple[list[Tagged], str]:
             )
             for each in page.iterfind("{*}Contents")
         ]
-    except (ElementTree.ParseError, ValueError):
+    except ElementTree.ParseError, ValueError:
         raise OSError("its answer is no list of objects") from None
     token = page.findtext("{*}NextContinuationToken", "")
     is_cut = page.findtext("{*}IsTruncated") == "true"

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterator
 from math import inf
 from operator import add
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.exposition import Buckets, Family, Labels
 from stator_core.features.monitoring.usage.by_table import ByTable
@@ -56,7 +56,6 @@ class Timing:
         return Buckets(BOUNDS[first:], counts, self.total)
 
 
-Key = TypeVar("Key")
 Outcomes = defaultdict[tuple[str, str], Timing]  # by operation and error, which may be ""
 
 
@@ -83,7 +82,7 @@ class RequestCounts:
         """Return a timing that counts only for the table; the caller counts in `all` too."""
         return self._in(self._others, (table, operation, error, label))
 
-    def _in(self, timings: dict[Key, Timing], key: Key) -> Timing:
+    def _in[Key](self, timings: dict[Key, Timing], key: Key) -> Timing:
         if key not in timings:
             if self._fresh >= FRESH_MAX:
                 self._add_up()

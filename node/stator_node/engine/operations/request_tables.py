@@ -134,7 +134,7 @@ def _only_of_batch(body: Body) -> str:
 def _only_of_transaction(body: Body) -> str:
     try:
         (table,) = {each["TableName"] for entry in body["TransactItems"] for each in entry.values()}
-    except (KeyError, TypeError, ValueError):  # several tables, or members that are no actions
+    except KeyError, TypeError, ValueError:  # several tables, or members that are no actions
         return ""
     return table if isinstance(table, str) else ""
 

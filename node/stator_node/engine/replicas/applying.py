@@ -10,7 +10,7 @@ Invariant: the stored state and the applied index change in the same batch.
 
 from __future__ import annotations
 
-from typing import Final, Generic
+from typing import Final
 
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions.descriptor import Generation
@@ -28,7 +28,7 @@ from stator_core.model.formats.entry_format import (
 from stator_core.raft.messages import NO_REPLICA, NORMAL, Configuration, Entry
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.committed import Batch, Committed
-from stator_node.engine.replicas.context import Hosted, ReplicaContext
+from stator_node.engine.replicas.context import ReplicaContext, ReplicaParts
 from stator_node.engine.replicas.proposing import Proposing
 from stator_node.interfaces import Operation, StorageDamaged
 
@@ -44,7 +44,7 @@ def are_writes(entries: list[Entry]) -> bool:
     return True
 
 
-class Applying(Generic[Hosted]):
+class Applying[Hosted: ReplicaParts]:
     """The state machine of one replica. It sets its state, configuration and `range_since`."""
 
     def __init__(

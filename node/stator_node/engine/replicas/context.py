@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.state import PartitionState
@@ -55,12 +55,10 @@ class ReplicaParts(ABC):
     def record(self) -> Operation: ...
 
 
-Hosted = TypeVar("Hosted", bound=ReplicaParts)
-
 # Applies an entry of one kind. Given the replica, the entry's timestamp and its body, it adds the
 # same writes to the batch on every replica. The store does not show the batch's earlier entries
 # yet. Returns False, having added nothing, if the entry has to wait. Raises EntryRefused.
-Applier = Callable[[Hosted, int, bytes, Batch], bool]
+type Applier[Hosted] = Callable[[Hosted, int, bytes, Batch], bool]
 
 
 class SplitsAndMerges(Protocol):
@@ -91,7 +89,7 @@ class SplitsAndMerges(Protocol):
         """End a merged replica whose tombstone is stored. Its items are its neighbour's now."""
 
 
-class ReplicaContext(ABC, Generic[Hosted]):
+class ReplicaContext[Hosted: ReplicaParts](ABC):
     """What a hosted replica needs from its pod."""
 
     store: ItemStore

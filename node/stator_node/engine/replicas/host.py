@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from collections.abc import Callable
-from typing import Protocol, TypeVar, TypeVarTuple
+from typing import Protocol
 
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.state import PartitionState
@@ -14,9 +14,6 @@ from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import ReplicaRecord
 from stator_node.interfaces import StorageLocked
-
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 
 
 class Keys(Protocol):
@@ -58,7 +55,7 @@ class Host(ReplicaContext[HostedReplica]):
     async def caught_up(self, partition_id: int, index: int) -> HostedReplica | None: ...
 
     @abstractmethod
-    def guard(
+    def guard[*Arguments, T](
         self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
     ) -> T | None: ...
 

@@ -10,7 +10,7 @@ evaluated under the description that precedes it in the log.
 from __future__ import annotations
 
 import contextlib
-from typing import Final, Generic
+from typing import Final
 
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
@@ -23,7 +23,7 @@ from stator_core.model.formats.entry_format import (
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.commit.raft_commit import stored_writes
-from stator_node.engine.replicas.context import Hosted, ReplicaContext
+from stator_node.engine.replicas.context import ReplicaContext, ReplicaParts
 from stator_node.engine.replicas.timing.write_gaps import WriteGaps
 
 # While this many writes to the replica's own log are not durable, further items wait and share one.
@@ -35,7 +35,7 @@ IDLE_INDEX_ENTRIES: Final = 2
 CUTS_THE_FEED: Final = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
 
 
-class Proposing(Generic[Hosted]):
+class Proposing[Hosted: ReplicaParts]:
     """The proposals of one replica."""
 
     def __init__(self, hosted: Hosted, replica_context: ReplicaContext[Hosted]) -> None:

@@ -14,7 +14,7 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Callable
-from typing import Final, TypeVar, TypeVarTuple
+from typing import Final
 
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import Space
@@ -61,8 +61,6 @@ from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 
 CATCH_UP_SECONDS: Final = 0.5  # A follower may learn of a commit only by the next heartbeat.
 CATCH_UP_LOOKS: Final = 25
@@ -481,7 +479,7 @@ class ReplicaHost(Host):
                 logger.exception("partition %d could not go on after applying", hosted.partition_id)
         return has_more
 
-    def guard(
+    def guard[*Arguments, T](
         self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
     ) -> T | None:
         """Run one replica's work, and return None if the replica is gone, stopped or fails.

@@ -17,7 +17,7 @@ import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import orjson
 
@@ -52,7 +52,6 @@ from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 ANSWER_SECONDS_MAX: Final = 120.0  # A file may wait for those of other snapshots.
 KEEP_EVERY_SECONDS: Final = 2.0
@@ -245,7 +244,7 @@ class SnapshotFetch:
             await background.load_range(store, *each, size=1)
             self._write(delete_held, store, each)
 
-    async def _ask(self, code: OperationCode, members: Any, read: Callable[[bytes], T]) -> T:
+    async def _ask[T](self, code: OperationCode, members: Any, read: Callable[[bytes], T]) -> T:
         self._check_disk()
         asked = self._source, self._hosted.partition_id, code, members, ANSWER_SECONDS_MAX
         body = await ask(self._host.links, *asked)

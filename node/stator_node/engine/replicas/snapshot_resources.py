@@ -59,7 +59,7 @@ class SnapshotResources:
         try:
             answer = await ask(self.host.links, node_id, hosted.partition_id, *asked)
             return End.from_json(orjson.loads(without_checksum(answer))).state
-        except (TransferFailed, ValueError):
+        except TransferFailed, ValueError:
             return None
 
     def file_bytes(self) -> int:

@@ -124,7 +124,7 @@ class RocksMisses:
                 return Miss(self._read, (file.path, extent))
         except BlockingIOError:
             pass
-        except (OSError, ValueError):  # It is gone or damaged, or the file system cannot tell.
+        except OSError, ValueError:  # It is gone or damaged, or the file system cannot tell.
             return None
         return Miss(self._load, (file, walk))
 

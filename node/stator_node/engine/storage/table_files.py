@@ -145,7 +145,7 @@ class TableIndex:
             with open(path, "rb", buffering=0) as file:
                 partition = self._partition(self.top.place_of(key), partial(_read, file.fileno()))
             return min(1.0, partition.block(partition.place_of(key)).offset / self.data_bytes)
-        except (OSError, ValueError, LookupError, ZeroDivisionError, struct.error):
+        except OSError, ValueError, LookupError, ZeroDivisionError, struct.error:
             return None
 
     def _partition(self, place: int, read: Callable[[Extent], bytes]) -> IndexBlock:
@@ -178,7 +178,7 @@ def read_index(path: str) -> TableIndex | None:
             data_bytes, _ = _varint(properties["rocksdb.data.size"], 0)
             top = IndexBlock(read(blocks[INDEX]))
             return TableIndex(top, data_bytes, file_bytes)
-    except (OSError, ValueError, LookupError, struct.error):
+    except OSError, ValueError, LookupError, struct.error:
         return None
 
 
@@ -191,7 +191,7 @@ def deleted_ranges(path: str) -> list[tuple[bytes, bytes]]:
             blocks = _blocks(read(Extent(footer_at - TRAILER_BYTES - size, size)))
             entries = islice(_raw_entries(read(blocks[RANGE_DELETIONS])), DELETED_RANGES_MAX)
             return [(start[:-8], end) for start, end in entries]
-    except (OSError, ValueError, LookupError, struct.error):
+    except OSError, ValueError, LookupError, struct.error:
         return []
 
 

@@ -13,7 +13,6 @@ import random
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVarTuple
 
 from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.entry_format import EntryKind
@@ -86,7 +85,6 @@ from stator_node.scheduler import scheduler_of
 
 logger = logging.getLogger(__name__)
 
-Arguments = TypeVarTuple("Arguments")
 
 ZONES = 3
 LEADERS_GONE_SECONDS = 2.0  # how long a stopping pod waits for its leaderships to move
@@ -182,7 +180,9 @@ class Node:
         """Whether a quorum recovery has gone on without this node, which must never serve again."""
         return self.host.node_id in self.links.hello.excluded
 
-    def run(self, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments) -> None:
+    def run[*Arguments](
+        self, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments
+    ) -> None:
         """Run `work` in the background until the pod stops, and again after an error."""
         self.background.append(periodic.start(work, *arguments))
 

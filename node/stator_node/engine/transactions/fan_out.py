@@ -6,7 +6,6 @@ Used by the coordinator and by recovery. A part whose partition has split is div
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from stator_core.engine.transactions.messages import Finish, finish_body
 from stator_core.errors import DynamoDBError
@@ -16,12 +15,13 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls, Sca
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.pending import Pending
 
-T = TypeVar("T")
 # A late copy of one of these would lock, or commit, a second time.
 NEVER_TWICE = frozenset((OperationCode.PREPARE, OperationCode.DECIDE))
 
 
-def divide(view: ClusterView, things: Sequence[T], key_of: Callable[[T], bytes]) -> list[list[T]]:
+def divide[T](
+    view: ClusterView, things: Sequence[T], key_of: Callable[[T], bytes]
+) -> list[list[T]]:
     """Group the things by the partitions that hold their keys, as far as the view knows."""
     parts: dict[object, list[T]] = {}
     for thing in things:
@@ -47,7 +47,7 @@ def send(
     )
 
 
-async def send_parts(
+async def send_parts[T](
     partition_calls: PartitionCalls,
     code: OperationCode,
     things: Sequence[T],

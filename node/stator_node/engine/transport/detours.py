@@ -23,7 +23,7 @@ import math
 import zlib
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from stator_node.engine.transport.frame_format import Hello
 
@@ -57,9 +57,6 @@ class AnyLink(Protocol):
     def close(self) -> None: ...
 
 
-Link = TypeVar("Link", bound=AnyLink)
-
-
 @dataclass(slots=True)
 class Tries:
     """The tries to reach one node since it was last reached."""
@@ -79,7 +76,7 @@ class Tries:
         return self.latest_at + pause
 
 
-class Detours(Generic[Link]):
+class Detours[Link: AnyLink]:
     """The detours of one pod, by the id of the node that they lead to."""
 
     def __init__(

@@ -245,5 +245,5 @@ def decode_refusal(payload: bytes) -> str:
     """Return the reason in a REFUSED frame, or "no reason given"."""
     try:
         return str(orjson.loads(payload)["reason"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return "no reason given"

@@ -62,7 +62,7 @@ def log_failed_handshakes(context: ssl.SSLContext, complaints: PeerWarnings) -> 
         def do_handshake(self) -> None:
             try:
                 super().do_handshake()
-            except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
+            except ssl.SSLWantReadError, ssl.SSLWantWriteError:
                 raise
             except ssl.SSLError as error:
                 peer = self.server_hostname or "somebody"

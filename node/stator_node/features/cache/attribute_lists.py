@@ -311,7 +311,7 @@ class RememberedLists:
             answer = await answer_to(self._define(body, caller))
         except ValidationException:
             raise
-        except (DynamoDBError, StorageFailed):  # It is safe to ask again.
+        except DynamoDBError, StorageFailed:  # It is safe to ask again.
             raise ServiceUnavailable(AWAY) from None
         lists = [(list_id, tuple(each)) for list_id, each in orjson.loads(answer)]
         self.known.add(lists)

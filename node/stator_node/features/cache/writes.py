@@ -179,7 +179,7 @@ def _or_none(read: Callable[[Body], list[Written]], body: Body) -> list[Written]
     """
     try:
         return read(type(body)(orjson.loads(orjson.dumps(body))))
-    except (DynamoDBError, orjson.JSONEncodeError):
+    except DynamoDBError, orjson.JSONEncodeError:
         return []
 
 

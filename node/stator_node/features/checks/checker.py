@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.errors import DynamoDBError, ServiceUnavailable
@@ -32,7 +32,6 @@ DELIVERY_SECONDS_MAX: Final = 2 * LAG_SECONDS_MAX
 FIRST_LIMIT, LIMIT_MAX = 32, 128
 QUICK_SECONDS, SLOW_SECONDS = 1.0, 2.0
 
-T = TypeVar("T")
 Pair = tuple[Observation, Observation]  # of one item: here, and in another Region
 
 
@@ -154,7 +153,7 @@ class Checker:
             pairs = await self._outlasting(pairs, unchanged, partial(is_delivered, marks), behind)
         return len(pairs)
 
-    async def _outlasting(
+    async def _outlasting[T](
         self,
         suspects: list[T],
         unchanged: Callable[[Sequence[T]], Awaitable[list[T]]],
@@ -173,7 +172,7 @@ class Checker:
                     raise ServiceUnavailable(behind)
                 await asyncio.sleep(next(pauses))
 
-    def _parts(self, rows: Sequence[T]) -> Iterator[Sequence[T]]:
+    def _parts[T](self, rows: Sequence[T]) -> Iterator[Sequence[T]]:
         return (rows[at : at + self._limit] for at in range(0, len(rows), self._limit))
 
     def _adapt(self, began: float) -> None:

@@ -165,7 +165,7 @@ class Entries:
                 )
                 for stored, it in found
             ]
-        except (KeyError, InvalidTag, ValueError):
+        except KeyError, InvalidTag, ValueError:
             pass  # One of the data keys is new here, or an entry is damaged.
         keyed = [(plain + stored[rest_at:], encrypted) for stored, encrypted in found]
         return [(key, self.value(family, key, encrypted)) for key, encrypted in keyed]
@@ -195,7 +195,7 @@ class Entries:
             if key_set is not None:
                 try:
                     plain = anchor + key_set.partition_key(beginning[_TOKEN_AT:], anchor)
-                except (InvalidTag, ValueError):
+                except InvalidTag, ValueError:
                     pass
                 else:
                     if recent is not None and len(plain) <= KEPT_KEY_BYTES_MAX:
@@ -211,7 +211,7 @@ class Entries:
             try:
                 partition_key = key_set.partition_key(key[at:end], group[-PREFIX_BYTES:])
                 return group + partition_key, stored[: _SKIP + end]
-            except (InvalidTag, ValueError):
+            except InvalidTag, ValueError:
                 pass
         raise StorageDamaged(f"a key under {group.hex()} is not what was sealed there")
 

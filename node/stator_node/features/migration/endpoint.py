@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from email.utils import parsedate_to_datetime
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import boto3
 import botocore.session
@@ -28,8 +28,6 @@ from stator_node.features.migration.json_client import (
 )
 from stator_node.features.migration.settings import Address
 from stator_node.pending import doubling_pauses
-
-T = TypeVar("T")
 
 PATIENCE_SECONDS: Final = 300.0  # for a side that has answered before
 FIRST_TRIES: Final = 4
@@ -202,7 +200,7 @@ class Endpoint:
             )
         return table
 
-    def patiently(self, operation: str, send: Callable[[], T]) -> T:
+    def patiently[T](self, operation: str, send: Callable[[], T]) -> T:
         """Repeat `send` through any throttling, and through five minutes without an answer."""
         failing_since, waits, failures = time.monotonic(), pauses(), 0
         while True:

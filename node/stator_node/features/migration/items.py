@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from stator_core.engine.throttling.allowance import Allowance, Limit
 from stator_core.engine.throttling.bucket import Bucket
@@ -20,13 +20,11 @@ from stator_core.model.values.item import Item
 from stator_core.requests.items.batch_write_item import SKIP_VIOLATIONS
 from stator_node.features.migration.endpoint import Endpoint, Refused, pauses
 
-T = TypeVar("T")
-
 PAGE_ITEMS_MAX: Final = 1000
 SHOWN_WAIT_SECONDS: Final = 2.0  # for units. A shorter wait is the usual pace.
 
 
-def slices(whole: Sequence[T], length: int) -> Iterator[Sequence[T]]:
+def slices[T](whole: Sequence[T], length: int) -> Iterator[Sequence[T]]:
     return (whole[start : start + length] for start in range(0, len(whole), length))
 
 

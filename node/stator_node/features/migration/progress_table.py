@@ -209,5 +209,5 @@ def _entry(item: dict[str, Any]) -> Entry:
             float(member("finish_until", "N", 0)),
             int(member("finishes", "N", 0)),
         )
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise NeedsDecision(f"its item in {NAME} is damaged. {BEGIN_AGAIN}") from None

@@ -215,7 +215,7 @@ def _key(request: OperatorRequest) -> str:
 def _seen(request: OperatorRequest) -> int:
     try:
         return int(request.query["seen"])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise malformed("the query needs seen=NUMBER") from None
 
 

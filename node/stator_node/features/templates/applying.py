@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 from collections.abc import Callable, Container, Coroutine, Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.migration import definition
@@ -23,8 +23,6 @@ from stator_core.located import FileRefused
 from stator_core.services import LAMBDA
 from stator_node.pending import side_by_side
 from stator_node.roles.steps import OwnClient, told
-
-T = TypeVar("T")
 
 TABLES_AT_ONCE: Final = 8
 PAUSES: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5)  # seconds; the last one is repeated
@@ -187,7 +185,7 @@ async def _pause(number: int) -> None:
     await asyncio.sleep(PAUSES[min(number, len(PAUSES)) - 1])
 
 
-async def _some_at_once(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
+async def _some_at_once[T](works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     results: list[T] = []
     works = iter(works)
     while some := list(itertools.islice(works, TABLES_AT_ONCE)):

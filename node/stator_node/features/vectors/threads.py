@@ -14,13 +14,12 @@ import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.errors import ThrottlingException
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 SEARCH_THREADS_MAX: Final = 4
 SEARCHES_WAITING_MAX: Final = 256
@@ -49,7 +48,7 @@ class Threads:
                 logger.warning("faiss-cpu is not installed, so a search scores every vector")
             self._has_libraries = True
 
-    async def search(self, work: Callable[[], T]) -> T:
+    async def search[T](self, work: Callable[[], T]) -> T:
         """Run a search in a thread. Raises ThrottlingException if too many wait."""
         if self._searches >= SEARCHES_WAITING_MAX:
             raise ThrottlingException(TOO_MANY)
@@ -59,10 +58,10 @@ class Threads:
         finally:
             self._searches -= 1
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._quick, work)
 
-    async def build(self, work: Callable[[], T]) -> T:
+    async def build[T](self, work: Callable[[], T]) -> T:
         """Run a build in the builds' thread, after those before it."""
         return await asyncio.get_running_loop().run_in_executor(self._slow, work)
 

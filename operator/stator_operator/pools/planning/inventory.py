@@ -56,7 +56,7 @@ def restored_inventory(body: Object) -> Inventory | None:
             for type_, is_so, reason, text in noted["conditions"]
         )
         return Inventory(tuple(map(str, noted["claims"])), tuple(conditions))
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime
 import json
-import sys
 
 import pytest
 
@@ -12,8 +11,6 @@ from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import PolicyTooLarge
 from support.access.policy_words import OWN_ITEMS, USER, allow, deny, document, refusal
 
-TOO_DEEP = "the policy: it is nested too deeply"
-# From Python 3.14 on, json reads as deep as a policy can be.
 UNCLOSED = "line 1, column 10001: this is not JSON: Expecting value"
 
 
@@ -23,7 +20,7 @@ UNCLOSED = "line 1, column 10001: this is not JSON: Expecting value"
         ('{\n  "Statement": [,]\n}', "line 2, column 17: this is not JSON: Expecting value"),
         ("[]", "the policy: it must be a JSON object"),
         ("{}", "the policy: it has no Statement"),
-        ("[" * 10_000, UNCLOSED if sys.version_info >= (3, 14) else TOO_DEEP),
+        ("[" * 10_000, UNCLOSED),
         ('{"Id": "\\ud800"}', "the policy: it has half of a surrogate pair"),
         ('{"Statement": 1, "Statement": 2}', 'the policy: it has "Statement" twice'),
         ('{"Version": "2012"}', "Version: it must be 2012-10-17 or 2008-10-17"),

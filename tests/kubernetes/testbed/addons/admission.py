@@ -107,7 +107,7 @@ def assigns_users(api: Api) -> bool:
     pod = {"metadata": {"name": NAME}, "spec": {"containers": [container]}}
     try:
         admitted = api.request("POST", "/api/v1/namespaces/default/pods?dryRun=All", pod)
-    except (Refused, OSError):
+    except Refused, OSError:
         return False
     return "runAsUser" in admitted["spec"]["securityContext"]
 

@@ -106,7 +106,7 @@ async def _watch(run, copy, denial, gateway, user):
         try:
             async with asyncio.timeout(1):
                 await run.client.once(copy.region, "iam:GetUser", user, gateway=gateway)
-        except (Failed, TimeoutError):
+        except Failed, TimeoutError:
             since = run.now
         if run.now - since > DENY_SECONDS and run.is_calm_since(
             run.now - DENY_SECONDS, CLEAN_FAULTS

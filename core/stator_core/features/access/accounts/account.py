@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import sha256
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from stator_core.features.access.accounts.built_in import built_in
 from stator_core.features.access.accounts.by_name import ByName
@@ -41,7 +41,6 @@ from stator_core.text_cache import text_cache
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
 POLICY_CHARACTERS_KEPT: Final = 4 << 20
 
-E = TypeVar("E", bound=Entity)
 Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that name now
 
 
@@ -108,26 +107,26 @@ class Account:
         }
         return head | parts
 
-    def every(self, kind: type[E]) -> Iterable[E]:
+    def every[E: Entity](self, kind: type[E]) -> Iterable[E]:
         return self._part(kind).every()
 
     def entities(self) -> Iterator[Entity]:
         return (each for kind in KINDS.values() for each in self.every(kind))
 
-    def find(self, kind: type[E], name: str) -> E | None:
+    def find[E: Entity](self, kind: type[E], name: str) -> E | None:
         """Return the entity of this name, or None. Case is ignored, as in IAM."""
         found = self._part(kind).in_any_case(name)
         if found is None and kind is ManagedPolicy:
             return cast("E | None", built_in().in_any_case(name))
         return found
 
-    def at(self, kind: type[E], arn: str) -> E | None:
+    def at[E: Entity](self, kind: type[E], arn: str) -> E | None:
         """Return the entity with exactly this ARN, including its path, or None."""
         name = arn.partition("/")[2] if kind is Provider else arn.rpartition("/")[2]
         found = self.find(kind, BUILT_IN + name if arn.startswith("arn:aws:iam::aws:") else name)
         return found if found is not None and found.arn(self.number) == arn else None
 
-    def named_by(self, entity: Entity, kind: type[E], name: str) -> E | None:
+    def named_by[E: Entity](self, entity: Entity, kind: type[E], name: str) -> E | None:
         """Resolve a name in `entity`. A declared entity can refer only to declared ones."""
         found = self.find(kind, name)
         return None if found is None or entity.is_declared > found.is_declared else found
@@ -159,7 +158,7 @@ class Account:
     def _principals(self) -> dict[str, Principal]:
         return {}
 
-    def _part(self, kind: type[E]) -> ByName[E]:
+    def _part[E: Entity](self, kind: type[E]) -> ByName[E]:
         return cast("ByName[E]", getattr(self, kind.KIND))
 
 

@@ -7,17 +7,15 @@ so a change costs about the same whatever the size. Names are unique in any case
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, TypeVar
+from typing import Final
 from zlib import crc32
 
 from stator_core.features.access.accounts.entities import Entity
 
 _SHARDS: Final = 256  # A kind has 10,000 entities at most.
 
-E = TypeVar("E", bound=Entity)
 
-
-class ByName(Mapping[str, E]):
+class ByName[E: Entity](Mapping[str, E]):
     """An immutable mapping of entities by name. It starts empty, and `changed` derives others."""
 
     __slots__ = ("_count", "_shards")

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.features.access.accounts import rules
-from stator_core.features.access.accounts.account import Account, E
+from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.actions import find
 from stator_core.features.access.accounts.entities import BUILT_IN, Entity, ManagedPolicy, Provider
 from stator_core.features.access.accounts.references import References
@@ -23,8 +23,6 @@ from stator_core.model.policies.policy import Kind, Policy, PolicyRefused, Polic
 from stator_core.services import ServiceError
 
 PAGE_ITEMS: Final = 100
-
-T = TypeVar("T")
 
 
 @dataclass(slots=True)
@@ -45,7 +43,7 @@ class Call:
     resource_policies: Callable[[], Iterable[tuple[str, str]]] = tuple
     changes: dict[tuple[str, str], Entity | None] = field(default_factory=dict)
 
-    def get(self, kind: type[E], called: str) -> E:
+    def get[E: Entity](self, kind: type[E], called: str) -> E:
         """Return an entity by its name, or a policy or provider by its ARN. Raises NoSuchEntity."""
         found = find(self.account, kind, called)
         if isinstance(found, kind):
@@ -106,7 +104,7 @@ def checked(
         raise refused("MalformedPolicyDocument", str(error)) from None
 
 
-def page(
+def page[T](
     body: Members,
     member: str,
     items: Iterable[T],
@@ -130,7 +128,7 @@ def page(
     return answer
 
 
-def page_of(
+def page_of[E: Entity](
     body: Members, member: str, entities: Iterable[E], shown: Callable[[E], object]
 ) -> Members:
     """Return one page of the entities under the request's PathPrefix, sorted by name."""

@@ -8,12 +8,12 @@ paths together.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from stator_core.model.expressions.key_condition import known_operand
 
 # A request's part for one table, and the name of its or its index's partition key -> LeadingKeys.
-LeadingKeysReader: TypeAlias = Callable[[Any, str], tuple[str, ...]]
+type LeadingKeysReader = Callable[[Any, str], tuple[str, ...]]
 UNUSUAL: Final = (LookupError, TypeError, ValueError, AttributeError)
 _NO_NAMES: Final[dict[str, str]] = {}
 

@@ -64,7 +64,7 @@ class Requester:
         """Read the record. Raises ValidationException if it is unreadable."""
         try:
             self._principal = None if record is None else _principal(record)
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             raise ValidationException(_UNREADABLE) from None
 
     def refusal(self, action: str, bucket: str, key: str) -> str | None:

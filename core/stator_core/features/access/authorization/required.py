@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import orjson
 
@@ -29,8 +29,8 @@ from stator_core.requests.references.resolver import is_foreign
 if TYPE_CHECKING:
     from stator_core.requests.partiql.plans import Plans
 
-Keys: TypeAlias = dict[str, Value]
-Tags: TypeAlias = tuple[tuple[str, str], ...]
+type Keys = dict[str, Value]
+type Tags = tuple[tuple[str, str], ...]
 
 TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
 DESTINATION: Final = "destination"  # a queue or topic by its ARN; it is found only if it is bound
@@ -257,8 +257,8 @@ class TableLookup:
 
 
 # It raises the parser's DynamoDBError.
-Reader: TypeAlias = Callable[[Body, TableLookup], list[Permission]]
-Readers: TypeAlias = Mapping[str, Reader]  # by operation
+type Reader = Callable[[Body, TableLookup], list[Permission]]
+type Readers = Mapping[str, Reader]  # by operation
 
 
 def policy_in_force(table: Table, stream_label: str | None) -> str | None:

@@ -77,7 +77,7 @@ class Reader:
         """Return the value that begins at `at`, and its end."""
         try:
             return self._read(data, at, DEPTH_MAX)
-        except (IndexError, struct.error):
+        except IndexError, struct.error:
             raise Malformed("A value is cut short") from None
         except UnicodeDecodeError:
             raise Malformed("A text is not UTF-8") from None

@@ -42,7 +42,7 @@ def read_key(schema: KeySchema, data: Any) -> Item:
             value = _cbor(partition_key, first.type)
         last = schema.range[0]
         return {first.name: value, last.name: _bare(data[end:], last.type)}
-    except (Malformed, ValueError):
+    except Malformed, ValueError:
         raise ValidationException(MISMATCH) from None
 
 

@@ -169,7 +169,8 @@ class _Translation:
         for table, asked in checked(tables, dict).items():
             if len(checked(asked, list)) != 3:
                 raise Malformed("Expected a table's consistency, projection and keys")
-            printer, wanted = Printer(self._reader), Body()
+            printer = Printer(self._reader)
+            wanted: Body = {}
             schema = self._shape(utf8(table), asked[1], printer, wanted)
             wanted["Keys"] = [read_key(schema, key) for key in checked(asked[2], list)]
             if asked[0] is not None and _flag(asked[0]):
@@ -192,7 +193,8 @@ class _Translation:
     def transact_get(self, *columns: Any) -> Body:
         actions = []
         for table, key, projection in _side_by_side(*columns):
-            printer, action = Printer(self._reader), Body(TableName=utf8(table))
+            printer = Printer(self._reader)
+            action: Body = {"TableName": utf8(table)}
             action["Key"] = read_key(self._shape(utf8(table), projection, printer, action), key)
             actions.append({"Get": action | printer.placeholders()})
         return {"TransactItems": actions}
@@ -202,7 +204,8 @@ class _Translation:
         for kind, table, key, rest, _, returned, condition, update in _side_by_side(*columns):
             if (name := _ACTIONS.get(checked(kind, int))) is None:
                 raise Malformed("A transaction has an action that is not known here")
-            printer, action = Printer(self._reader), Body(TableName=utf8(table))
+            printer = Printer(self._reader)
+            action: Body = {"TableName": utf8(table)}
             schema = self._shape(utf8(table), None, printer, action)
             if name == "Put":
                 action["Item"] = self._item(schema, key, rest)

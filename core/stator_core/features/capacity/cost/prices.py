@@ -86,7 +86,7 @@ def parse(text: str) -> Prices:
         line = int(place[1]) if place and place[1] else len(lines)
         example = 'write lines like `storage_gb_month = 0.25` or `region = "us-east-1"`'
         raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         raise BadPrices(1, "a value is too long, or nested too deeply") from None
     _check_names(found, Prices, lines, 1, "the file")
     region = found["region"]

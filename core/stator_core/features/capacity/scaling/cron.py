@@ -77,7 +77,7 @@ class Cron:
         while True:
             try:
                 found = next(CronSim(self.fields, moment, reverse=back))
-            except (CronSimError, StopIteration):  # a day that none of its months has
+            except CronSimError, StopIteration:  # a day that none of its months has
                 return
             if found.year not in self.years:
                 years = [it for it in self.years if (it < found.year) == back]

@@ -65,7 +65,7 @@ def said(agreement: Agreement, key: Key, member: str) -> Setting | None:
         ):
             return None
         setting.check(key)
-    except (TypeError, ValueError, LookupError, ValidationException):
+    except TypeError, ValueError, LookupError, ValidationException:
         return None
     return setting if type(setting.minimum) is type(setting.maximum) is int else None
 

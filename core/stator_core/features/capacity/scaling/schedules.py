@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import cron
@@ -56,7 +56,7 @@ class Every:
         return None if passed < 0 else self.first + passed * self.seconds
 
 
-Schedule: TypeAlias = "Once | Every | Cron"
+type Schedule = Once | Every | Cron
 
 
 def parse(text: str, zone_name: str | None, zones: Zones, first: float) -> Schedule:

@@ -7,7 +7,7 @@ things at every yield. Invariant: one `Computing` reads and makes a bounded numb
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from stator_core.errors import ValidationException
 from stator_core.features.monitoring.cloudwatch import metric_math
@@ -57,8 +57,7 @@ class Find(NamedTuple):
     after: str = ""
 
 
-T = TypeVar("T")
-Work = Generator[Read | Find | None, Any, T]
+type Work[T] = Generator[Read | Find | None, Any, T]
 
 
 class TooMuch(ValidationException):

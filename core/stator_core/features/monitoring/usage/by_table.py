@@ -8,16 +8,14 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Container, Iterator
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 TABLES_MAX: Final = 250
 IDLE_SECONDS: Final = 900.0  # After so long, an idle table's place may go to another.
 OTHER: Final = "(other)"  # no table can have this name
 
-T = TypeVar("T")
 
-
-class ByTable(Generic[T]):
+class ByTable[T]:
     """Holds the totals of up to TABLES_MAX tables. `make` returns empty totals."""
 
     def __init__(self, make: Callable[[], T]) -> None:

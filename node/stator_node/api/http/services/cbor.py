@@ -49,7 +49,7 @@ class CborDialect:
                 )
             else:
                 members = cbor2.loads(without_tags(body or EMPTY), max_depth=DEPTH_MAX)
-        except (cbor2.CBORDecodeError, ValueError):
+        except cbor2.CBORDecodeError, ValueError:
             raise SerializationException("The body is no CBOR of this protocol") from None
         return text(path.removeprefix(self._prefix)), members
 

@@ -103,7 +103,7 @@ def _scalar(name: str, text: str, shapes: Shapes) -> Any:
         if name in shapes.doubles:
             return float(text)
         return _BOOLEANS[text.lower()] if name in shapes.booleans else text
-    except (ValueError, KeyError, OverflowError):
+    except ValueError, KeyError, OverflowError:
         raise SerializationException(f"'{text[:200]}' is no value for {name}") from None
 
 

@@ -8,12 +8,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TypeVar
 
 from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
 from stator_node.interfaces import Family
-
-T = TypeVar("T")
 
 
 async def flush(database: RocksItemStore, columns: Sequence[Family] = COLUMNS) -> None:
@@ -44,7 +41,7 @@ async def rewrite(database: RocksItemStore, first: bytes, last: bytes) -> None:
         await in_thread(database, partial(database.compact, first, last))
 
 
-async def in_thread(database: RocksItemStore, work: Callable[[], T]) -> T:
+async def in_thread[T](database: RocksItemStore, work: Callable[[], T]) -> T:
     """Run `work` in a thread. Closing the database waits for it, even if this is cancelled."""
 
     def guarded() -> T:

@@ -15,16 +15,13 @@ import asyncio
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
 from stator_node.engine.storage.staged_files.staging import MemoryStaging, Staging
 from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
-
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 Entries = list[tuple[bytes, bytes]]
 
@@ -40,16 +37,16 @@ class Step(NamedTuple):
     rest: KeyRange | None = None
 
 
-Steps = Generator[Step, None, T]
+type Steps[T] = Generator[Step, None, T]
 
 
-class Fold(Protocol[T_co]):
+class Fold[T](Protocol):
     """Reduces entries to one value. It must depend only on them, and have no side effects."""
 
     def add(self, entries: Entries) -> None:
         """Take the next entries in key order. There is at least one."""
 
-    def result(self) -> T_co: ...
+    def result(self) -> T: ...
 
 
 SideFolds = dict[Family, Callable[[], Fold[Any]]]
@@ -68,7 +65,7 @@ def begin_range(fold: Fold[object], walked: KeyRange) -> None:
 
 
 @dataclass(frozen=True)
-class RangeJob(Generic[T]):
+class RangeJob[T]:
     """A fold over ranges, one after the other, which hold about `size_bytes`."""
 
     begin: Callable[[], Fold[T]]  # It is pickled: a module's class, or a `partial` of one.
@@ -80,7 +77,7 @@ class RangeJob(Generic[T]):
 
 
 @dataclass(frozen=True)
-class Walked(Generic[T]):
+class Walked[T]:
     """A job's result over a replica's entries as they were at an applied index."""
 
     value: T
@@ -98,11 +95,11 @@ class Walker:
         """Return whether a worker process would run the job, so that it may wait for the disk."""
         return False
 
-    async def recent(self, job: RangeJob[T]) -> T:
+    async def recent[T](self, job: RangeJob[T]) -> T:
         """Scan the entries as they are now or later. Writes meanwhile may or may not be seen."""
         return await fold_in_slices(self.store, job)
 
-    def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
+    def still[T](self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         """Scan a replica's entries exactly as they are at this call. Cancel the task to stop."""
         applied = applied_index(self.store, partition_id)
         cursors = [self.store.cursor(*each) for each in job.ranges]
@@ -116,7 +113,7 @@ class Walker:
         """Return a mark of the present moment, for `read`."""
         return 0
 
-    async def read(
+    async def read[T](
         self,
         portion: Callable[[ItemStore], Steps[T]],
         since: int,
@@ -130,7 +127,7 @@ class Walker:
         """
         return await steps_in_slices(self.store, portion(self.store), work_class)
 
-    async def compute(
+    async def compute[T](
         self,
         portion: Callable[[], Steps[T]],
         job_bytes: int,
@@ -195,7 +192,7 @@ class LoadedSlices:
         return entries
 
 
-async def fold_in_slices(
+async def fold_in_slices[T](
     store: ItemStore, job: RangeJob[T], cursors: Sequence[Cursor] | None = None
 ) -> T:
     """Run a job on the event loop, reading from `cursors`, one for each range, if given."""
@@ -209,7 +206,7 @@ async def fold_in_slices(
     return fold.result()
 
 
-async def steps_in_slices(store: ItemStore, steps: Steps[T], work_class: WorkClass) -> T:
+async def steps_in_slices[T](store: ItemStore, steps: Steps[T], work_class: WorkClass) -> T:
     scheduler, ahead = running_scheduler(), ReadAhead(store)
     with closing(steps):
         while True:

@@ -23,7 +23,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import IO, Final, Generic, NoReturn, TypeVar
+from typing import IO, Final, NoReturn
 
 from stator_core.engine.scheduling import WORKER_SHARE
 from stator_node import freed_memory
@@ -37,8 +37,6 @@ from stator_node.engine.storage.worker.range_walks import (
 )
 from stator_node.engine.storage.worker.still_view import StillView
 from stator_node.interfaces import ItemStore, SeekingStore, StorageFailed
-
-T = TypeVar("T")
 
 NICENESS: Final = 10
 REST_SECONDS_MIN: Final = 0.005
@@ -78,7 +76,7 @@ class Keys:
 
 
 @dataclass(frozen=True)
-class Call(Generic[T]):
+class Call[T]:
     work: Callable[..., Steps[T]] = field(repr=False)
     takes_store: bool = True
     core_share: float | None = WORKER_SHARE  # None: no limit
@@ -89,7 +87,7 @@ class Working:
 
 
 @dataclass(frozen=True)
-class Done(Generic[T]):
+class Done[T]:
     value: T
 
 
@@ -103,7 +101,7 @@ def send(file: IO[bytes], message: object) -> None:
     file.flush()
 
 
-def folded(
+def folded[T](
     job: RangeJob[T], old_values: OldValues, applied: tuple[int, int] | None, view: ItemStore
 ) -> Steps[T]:
     """Run a job on a view. `applied` is a partition, and an index that it must have applied."""

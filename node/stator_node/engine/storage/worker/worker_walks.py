@@ -26,7 +26,7 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from stator_core.engine.scheduling import WORKER_SHARE, Clients, WorkClass, worker_share
 from stator_node.engine.storage.log_files import log_sizes
@@ -61,7 +61,6 @@ from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 SCRATCH: Final = "worker"
 BYTES_MIN: Final = 32 * MIB  # A smaller range takes the loop less time than a process to start.
@@ -115,7 +114,7 @@ class _Worker:
                 pass
         except TimeoutError:
             raise WorkerFailed("it has said nothing for too long") from None
-        except (EOFError, pickle.UnpicklingError):
+        except EOFError, pickle.UnpicklingError:
             raise WorkerFailed("it has ended") from None
         if isinstance(answer, Failed):
             raise WorkerFailed(answer.text)
@@ -165,7 +164,7 @@ class WorkerWalker(Walker):
         self.written: Callable[[], Awaitable[object]] | None = None
         shutil.rmtree(self._scratch, ignore_errors=True)  # of a node that was killed
 
-    async def recent(self, job: RangeJob[T]) -> T:
+    async def recent[T](self, job: RangeJob[T]) -> T:
         with suppress(TimeoutError):  # The event loop's scan keeps no files.
             async with asyncio.timeout(None) as limit:
                 with closing(RoomWatch(self.free_bytes, partial(limit.reschedule, 0))):
@@ -173,14 +172,14 @@ class WorkerWalker(Walker):
                         return done.value
         return await super().recent(job)
 
-    def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
+    def still[T](self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         """The task is cancelled if the files that it keeps fill the disk."""
         task = self._still(job, partition_id)
         watch = RoomWatch(self.free_bytes, task.cancel)
         task.add_done_callback(lambda _: watch.close())
         return task
 
-    def _still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
+    def _still[T](self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         store = self.store
         if not (isinstance(store, WatchedItemStore) and self.has_worker(job.size_bytes)):
             return super().still(job, partition_id)
@@ -205,7 +204,7 @@ class WorkerWalker(Walker):
     def mark(self) -> int:
         return self._views
 
-    async def read(
+    async def read[T](
         self,
         portion: Callable[[ItemStore], Steps[T]],
         since: int,
@@ -218,7 +217,7 @@ class WorkerWalker(Walker):
             return await super().read(portion, since, job_bytes, work_class)
         return done.value
 
-    async def compute(
+    async def compute[T](
         self,
         portion: Callable[[], Steps[T]],
         job_bytes: int,
@@ -241,7 +240,7 @@ class WorkerWalker(Walker):
         has_memory = self._write_buffers_bytes >= WRITE_BUFFERS_BYTES_MIN
         return has_memory and job_bytes >= self.bytes_min and not is_paused
 
-    async def _walk(
+    async def _walk[T](
         self,
         job: RangeJob[T],
         overwritten: Overwritten | None = None,
@@ -267,7 +266,7 @@ class WorkerWalker(Walker):
         finally:
             self._walks -= 1
 
-    async def _portion(
+    async def _portion[T](
         self,
         call: Call[T],
         since: int | None,
@@ -289,7 +288,7 @@ class WorkerWalker(Walker):
 
         return None if self._walks else await self._in_turn(attempt, job_bytes, stays=True)
 
-    async def _in_turn(
+    async def _in_turn[T](
         self, attempt: Callable[[], Awaitable[Done[T] | None]], size_bytes: int, *, stays: bool
     ) -> Done[T] | None:
         """Run an attempt under the lock, with retries. `stays` keeps the worker for a while."""
@@ -386,7 +385,7 @@ class WorkerWalker(Walker):
             self._end_worker()
             await self._in_thread(int)
 
-    async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
+    async def _in_thread[T](self, function: Callable[..., T], *arguments: object) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._thread, function, *arguments)
 
 

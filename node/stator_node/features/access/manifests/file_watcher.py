@@ -113,6 +113,6 @@ def _refusing_everybody(last: Members) -> Members:
 def _stamp(file: Path) -> tuple[int, ...]:
     try:
         found = file.stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ()
     return found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns

@@ -47,7 +47,7 @@ def decrypt_token(secret: bytes, key_id: str, token: bytes) -> Session | None:
             return None
         nonce, text = sealed[1 : 1 + NONCE_BYTES], sealed[1 + NONCE_BYTES :]
         return Session.decoded(_cipher(secret, key_id).decrypt(nonce, text, VERSION))
-    except (ValueError, InvalidTag):
+    except ValueError, InvalidTag:
         return None
 
 

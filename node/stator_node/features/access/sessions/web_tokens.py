@@ -45,7 +45,7 @@ def verified(token: str, providers: Mapping[str, Provider], now: float) -> WebId
 
     try:
         claimed = jwt.decode_complete(token, options={"verify_signature": False})
-    except (jwt.PyJWTError, ValueError, RecursionError):
+    except jwt.PyJWTError, ValueError, RecursionError:
         raise invalid("The ID Token provided is not a valid JWT.") from None
     issuer = claimed["payload"].get("iss")
     name = issuer.removeprefix("https://").rstrip("/") if isinstance(issuer, str) else ""
@@ -61,7 +61,7 @@ def verified(token: str, providers: Mapping[str, Provider], now: float) -> WebId
             claims = jwt.decode(
                 token, key, [key.algorithm_name], _OPTIONS, audience=provider.audiences
             )
-        except (jwt.InvalidSignatureError, jwt.InvalidAlgorithmError, jwt.InvalidKeyError):
+        except jwt.InvalidSignatureError, jwt.InvalidAlgorithmError, jwt.InvalidKeyError:
             continue
         except jwt.InvalidAudienceError:
             raise invalid("Incorrect token audience") from None
@@ -105,12 +105,12 @@ def public_keys(jwks: str) -> tuple[PyJWK, ...]:
     usable = []
     try:
         listed = list(orjson.loads(jwks)["keys"]) if jwks else []
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         listed = []
     for members in listed:
         try:
             key = jwt.PyJWK(members)
-        except (jwt.PyJWTError, ValueError, KeyError, TypeError, AttributeError):
+        except jwt.PyJWTError, ValueError, KeyError, TypeError, AttributeError:
             continue
         is_public = "d" not in members
         if key.algorithm_name in ALGORITHMS and key.public_key_use in (None, "sig") and is_public:

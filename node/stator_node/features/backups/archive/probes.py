@@ -59,7 +59,7 @@ async def is_answered(archive: Objects, node_id: str, *, writes: bool) -> bool:
             await (archive.put(PROBES + node_id, b"") if writes else archive.get(PROBES + "absent"))
     except NoSuchObject:
         return not writes
-    except (StoreFailed, TimeoutError):
+    except StoreFailed, TimeoutError:
         return False
     return True
 

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Awaitable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import NoReturn, TypedDict, TypeVar
+from typing import NoReturn, TypedDict
 
 from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, by
@@ -46,8 +46,6 @@ SILENT_SECONDS = 8.0  # how long a request may wait while the store answers none
 MANY_SECONDS = 15.0  # the same for a listing or deletion, which may take many requests
 FAILING_SECONDS = 5.0  # how long requests may fail without a success
 FAILURE_KEPT_SECONDS = 15.0  # Failed work retries sooner, so an older failure is of ended work.
-
-T = TypeVar("T")
 
 
 class Problem(TypedDict):
@@ -172,7 +170,7 @@ class WatchedObjects:
         if names:  # Else nothing is asked, and a success would prove nothing.
             await self._watched("writes", self._objects.delete(names), MANY_SECONDS)
 
-    async def _watched(
+    async def _watched[T](
         self, kind: str, request: Awaitable[T], seconds: float = SILENT_SECONDS
     ) -> T:
         self._waits.add(wait := _Wait(seconds))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterator, Mapping
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put.records import fault_of
@@ -18,7 +18,6 @@ from stator_node.item_files.json_rows import JsonRows
 from stator_node.item_files.rows import Format, Row, Unreadable
 from stator_node.item_files.unpacking import decoded
 
-T = TypeVar("T")
 # A longer row may take a second to parse and check, so a thread does it and others are served.
 LONG_ROW_CHARACTERS: Final = 96 << 10
 
@@ -42,7 +41,7 @@ def rows_of(
     return checked_rows(chunks, reader, partial(_checked, table, reader))
 
 
-async def checked_rows(
+async def checked_rows[T](
     chunks: AsyncIterable[bytes],
     reader: Format,
     check: Callable[[Row], T],

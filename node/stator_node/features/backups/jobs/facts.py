@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict, fields
-from typing import TYPE_CHECKING, Any, NotRequired, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, NotRequired, TypedDict
 
 from stator_core.json_types import Json
 from stator_node.features.backups.jobs.jobs import Job, Kind
@@ -17,7 +17,6 @@ from stator_node.features.backups.jobs.jobs import Job, Kind
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
-S = TypeVar("S", bound="DataclassInstance")
 
 # How often a pool's restore has been begun. Its tables' restores note the try that started them.
 _Try = TypedDict("_Try", {"try": int}, total=False)
@@ -163,7 +162,7 @@ ImportTask = Job[ImportTaskFacts]
 BulkPutTask = Job[BulkPutTaskFacts]
 
 
-def shares_from(kind: type[S], job: ImportJob | BulkPutJob) -> list[S]:
+def shares_from[S: "DataclassInstance"](kind: type[S], job: ImportJob | BulkPutJob) -> list[S]:
     """Return a job's shares as objects, without the members that their class lacks."""
     names = {member.name for member in fields(kind)}
     stored = job.facts.get("shares", ())

@@ -15,7 +15,7 @@ import asyncio
 from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import orjson
 
@@ -48,7 +48,6 @@ from stator_node.pending import Pending, side_by_side, then
 
 LOCKED = "a transaction holds one of the items"
 
-Keyed = TypeVar("Keyed", SizedItem, Put)
 Retried = Callable[[Callable[[], Awaitable[Any]]], Awaitable[Any]]  # as `jobs.with_retries`
 
 
@@ -159,7 +158,9 @@ class ClusterSink:
                 raise
             raise ServiceUnavailable(LOCKED) from None
 
-    def _parts(self, table: Table, items: Sequence[Keyed]) -> Iterator[Sequence[Keyed]]:
+    def _parts[Keyed: (SizedItem, Put)](
+        self, table: Table, items: Sequence[Keyed]
+    ) -> Iterator[Sequence[Keyed]]:
         """Divide sorted items by the partitions that hold them, as far as the view knows."""
         while items:
             partition = self._partition_calls.view.partition_of(table.identifier, _place(items[0]))

@@ -33,8 +33,6 @@ from stator_node.pending import doubling_pauses
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
-F = TypeVar("F")
 F_co = TypeVar("F_co", covariant=True)
 VERSION = 1
 PARTS_AT_ONCE = 1_000  # So many parts are deleted in one write.
@@ -64,7 +62,7 @@ PASSING = (
 
 
 @dataclass(slots=True)
-class Job(Generic[F_co]):
+class Job(Generic[F_co]):  # noqa: UP046  # Only a TypeVar can declare it covariant.
     """A job's record. Times are epoch seconds, and `waits_for` says why it is held up."""
 
     kind: str
@@ -79,7 +77,7 @@ class Job(Generic[F_co]):
 AnyJob = Job[Any]
 
 
-class Kind(NamedTuple, Generic[F]):
+class Kind[F](NamedTuple):
     """A kind of job: the name that its records have, and the type of their facts."""
 
     name: str
@@ -88,7 +86,7 @@ class Kind(NamedTuple, Generic[F]):
         return job.kind == self.name
 
 
-async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
+async def with_retries[T](job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
     """Repeat a step while it raises one of `PASSING`, with that error in `job.waits_for`."""
     pauses = doubling_pauses(PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX)
     while True:
@@ -141,7 +139,7 @@ class Jobs:
             if job.ended is None:
                 self._interrupted.append(job)
 
-    def register(
+    def register[F](
         self,
         kind: Kind[F],
         work: Callable[[Job[F]], Awaitable[None]],
@@ -175,10 +173,10 @@ class Jobs:
         job.failure = job.failure or f"{REWOUND}: {advice}"
         job.ended, job.waits_for = round(self._clock.now(), 3), None
 
-    def get(self, kind: Kind[F], name: str) -> Job[F] | None:
+    def get[F](self, kind: Kind[F], name: str) -> Job[F] | None:
         return self._jobs.get((kind.name, name))
 
-    def of(self, kind: Kind[F]) -> list[Job[F]]:
+    def of[F](self, kind: Kind[F]) -> list[Job[F]]:
         """Return the jobs of a kind, the oldest first, including those that have ended."""
         return sorted(filter(kind.includes, self._jobs.values()), key=lambda job: job.started)
 
@@ -188,10 +186,10 @@ class Jobs:
     def running(self) -> list[AnyJob]:
         return [job for job in self._jobs.values() if job.ended is None]
 
-    def running_of(self, kind: Kind[F]) -> list[Job[F]]:
+    def running_of[F](self, kind: Kind[F]) -> list[Job[F]]:
         return [job for job in self.running() if kind.includes(job)]
 
-    def start(self, kind: Kind[F], name: str, facts: F) -> Job[F]:
+    def start[F](self, kind: Kind[F], name: str, facts: F) -> Job[F]:
         """Save a new job.
 
         Its work begins in a later iteration of the loop. Raises StorageFailed.

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Hashable
-from typing import Any, TypeVar
+from typing import Any
 
 from stator_core.errors import ServiceUnavailable
 
-T = TypeVar("T")
 WAIT_SECONDS = 4.0  # less than a gateway or the operator waits
 KEPT_SECONDS = 120.0  # of a result that nobody has come for
 LOOKUPS_MAX = 16
@@ -22,7 +21,9 @@ class Lookups:
         self._kept: set[asyncio.Task[Any]] = set()
         self._tasks: dict[Hashable, asyncio.Task[Any]] = {}
 
-    async def result(self, look: Callable[..., Coroutine[Any, Any, T]], *arguments: Hashable) -> T:
+    async def result[T](
+        self, look: Callable[..., Coroutine[Any, Any, T]], *arguments: Hashable
+    ) -> T:
         """Start or join a lookup, and return its result.
 
         Raises what `look` raises, and ServiceUnavailable if the result is not ready in time.

@@ -15,7 +15,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import orjson
 
@@ -39,9 +39,6 @@ ANSWER_SECONDS_MAX: Final = 1.0  # that a request waits for the control role
 PAUSE_SECONDS: Final = 2.0  # until it is asked again about that table
 # For so long after a change, a client from before this node's start may not have been renewed.
 RECENT_SECONDS: Final = 86_400
-
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value")
 
 
 @dataclass(slots=True, eq=False)
@@ -200,7 +197,7 @@ class Schemas:
         return self._known.tables.get(name) or self._known.serving(name)
 
 
-def _keep(kept: OrderedDict[_Key, _Value], key: _Key, value: _Value, most: int) -> None:
+def _keep[Key, Value](kept: OrderedDict[Key, Value], key: Key, value: Value, most: int) -> None:
     kept[key] = value
     kept.move_to_end(key)
     if len(kept) > most:

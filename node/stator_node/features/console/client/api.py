@@ -89,7 +89,7 @@ class Api:
             raise Away(f"{self.endpoint} is not trusted ({why}). {hint}") from None
         except aiohttp.ClientConnectorError as error:
             raise Away(f"{self.endpoint} cannot be reached ({error.os_error}).") from None
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             said = f"{self.endpoint} did not answer {operation}. A change may have been made."
             raise Away(said) from None
         try:

@@ -6,7 +6,7 @@ import asyncio
 import itertools
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import orjson
 
@@ -26,8 +26,6 @@ BATCH_BYTES_MAX: Final = 1 << 20
 PAGE_ITEMS_MAX: Final = 1000  # A megabyte of small items would take a hundred in memory.
 PAUSES: Final = (0.05, 0.1, 0.2, 0.5, *[1.0] * 5, *[5.0] * 60)  # seconds; five minutes in all
 _THROTTLED: Final = frozenset(each.name() for each in THROTTLED)
-
-_Work = TypeVar("_Work")
 
 
 @dataclass(slots=True)
@@ -160,7 +158,7 @@ class Bulk:
         await asyncio.sleep(seconds)
 
 
-async def _each(do: Callable[[_Work], Awaitable[None]], work: Iterable[_Work]) -> None:
+async def _each[Work](do: Callable[[Work], Awaitable[None]], work: Iterable[Work]) -> None:
     """Call `do` for all the work, a few at a time.
 
     After a problem nothing more is begun, but what is under way is finished, so that the counts are

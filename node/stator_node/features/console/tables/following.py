@@ -72,7 +72,7 @@ class Place:
             return cls(
                 told["arn"], shards, [*map(str, told["finished"])], bool(told.get("may_skip"))
             )
-        except (ValueError, TypeError, KeyError, AttributeError):
+        except ValueError, TypeError, KeyError, AttributeError:
             raise Problem(
                 "The position in the stream cannot be read. Load the page again."
             ) from None

@@ -213,7 +213,7 @@ def _carried(visit: Visit, field: str, schema: Schema | None = None) -> Item | N
             item: Item = item_from_typed(value)["M"]
             if schema is None or all(key.type in item.get(key.name, ()) for key in schema.keys):
                 return item
-    except (WrongText, WrongValue):
+    except WrongText, WrongValue:
         pass
     raise BadInput(_MISFIT)
 

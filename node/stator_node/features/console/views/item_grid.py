@@ -61,7 +61,7 @@ async def _found(visit: Visit, schema: Schema, search: Search, size: int) -> dic
     if trail := visit.fields.getall("after", []):
         try:
             request["ExclusiveStartKey"] = key_from(keys, json_text.read(trail[-1]))
-        except (WrongText, WrongValue):
+        except WrongText, WrongValue:
             raise BadInput("This address names no page of these items. Run again.") from None
     number = max(visit.integer("page", "The page") or 1, len(trail) + 1) if trail else 1
     page = await paging.read_page(api, search.operation, request, size, keys)

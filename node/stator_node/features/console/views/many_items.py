@@ -44,7 +44,7 @@ async def delete(visit: Visit) -> web.StreamResponse:
         names = json_text.read(visit.text("attributes") or "[]")
         if not (digests := set(visit.text("shown").split())) or not isinstance(names, list):
             raise WrongValue("The form does not say how the items were shown")
-    except (WrongText, WrongValue):
+    except WrongText, WrongValue:
         raise BadInput("The selection does not fit the table. Load the page again.") from None
     return await told(visit, job, _delete(job, keys, digests, names), "Deleted", len(keys))
 

@@ -87,7 +87,7 @@ class Console:
             return await view(visit)
         except Problem as problem:
             return self._show(visit, problem)
-        except (web.HTTPException, ConnectionError):
+        except web.HTTPException, ConnectionError:
             raise
         except Exception:
             logger.exception("%s failed", view.__name__)
@@ -142,7 +142,7 @@ async def _read_form(visit: Visit) -> None:
         visit.fields = await request.post()
     except web.HTTPRequestEntityTooLarge:
         raise Problem(f"This form takes at most {request.client_max_size >> 10:,} KB.") from None
-    except (ValueError, LookupError):
+    except ValueError, LookupError:
         raise Problem("The form cannot be read.") from None
 
 

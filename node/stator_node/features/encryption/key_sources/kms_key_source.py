@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from stator_node import machine
 from stator_node.features.encryption.key_sources.key_source import (
@@ -35,7 +35,6 @@ RETRY_SECONDS_MAX: Final = 10.0
 PATIENCE_SECONDS: Final = 120.0  # of failures without one success
 FORGET_SECONDS: Final = 300.0  # A question that nobody has asked for this long is forgotten.
 
-_Answer = TypeVar("_Answer")
 _Question = tuple[str, str | bytes]  # a key's name, and "version", "wrap" or a text to unwrap
 
 
@@ -136,7 +135,9 @@ class KmsKeySource:
     def _plugin(self, socket: Path, name: str) -> KmsPlugin:
         return machine.part(KmsPlugin)(path_of(socket, name), self.call_seconds)
 
-    def _patiently(self, question: _Question, ask: Callable[[], _Answer], keep: float) -> _Answer:
+    def _patiently[Answer](
+        self, question: _Question, ask: Callable[[], Answer], keep: float
+    ) -> Answer:
         """Ask, or return an answer of the last `keep` seconds.
 
         Raises KeyFailing, and KeyUnavailable once the failure has lasted.
@@ -160,5 +161,5 @@ class KmsKeySource:
         if outcome.failure is not None:
             has_lasted = now - outcome.failed_since >= PATIENCE_SECONDS
             raise (KeyUnavailable if has_lasted else KeyFailing)(outcome.failure)
-        answer: _Answer = outcome.answer
+        answer: Answer = outcome.answer
         return answer

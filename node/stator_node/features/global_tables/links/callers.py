@@ -40,7 +40,7 @@ def decode_caller(members: Members, caller: Caller) -> Caller:
         has_boundary = bool(members.get("has_boundary"))
         principal = None if text is None else _stand_in(text, caller.account, has_boundary)
         is_resent, invoked_at = bool(members.get("is_resent")), float(members.get("invoked_at", 0))
-    except (TypeError, ValueError, KeyError, AttributeError):
+    except TypeError, ValueError, KeyError, AttributeError:
         raise ValidationException("The forwarded request cannot be read") from None
     return replace(
         caller, origin=origin, principal=principal, is_resent=is_resent, invoked_at=invoked_at

@@ -130,5 +130,5 @@ class RunSender:
         answer = await self._carry(copy_messages.encode(message))
         try:
             return orjson.loads(answer)[member]
-        except (ValueError, TypeError, LookupError):
+        except ValueError, TypeError, LookupError:
             raise InternalServerError("Its answer cannot be read") from None

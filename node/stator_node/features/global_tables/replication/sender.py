@@ -240,7 +240,7 @@ class Sender(BatchConsumer):
             answer = orjson.loads(body)
             winners = [writes[number] for number in answer["winners"][: len(writes)]]
             self._note_setting(head.ttl_version, answer["ttl_version"], sent_at)
-        except (ValueError, TypeError, LookupError):
+        except ValueError, TypeError, LookupError:
             raise InternalServerError("Its answer cannot be read") from None
         return winners
 

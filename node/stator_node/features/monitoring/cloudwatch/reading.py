@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import history_format
@@ -11,10 +11,8 @@ from stator_core.model.samples import Series
 from stator_node.features.monitoring.usage.history import History
 from stator_node.scheduler import running_scheduler
 
-T = TypeVar("T")
 
-
-async def done(work: Work[T], history: History, work_class: WorkClass = WorkClass.PAGES) -> T:
+async def done[T](work: Work[T], history: History, work_class: WorkClass = WorkClass.PAGES) -> T:
     """Run the work to its end, and return its result. Raises its errors, and StorageFailed."""
     answer: Any = None
     while True:

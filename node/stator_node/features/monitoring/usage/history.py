@@ -88,7 +88,7 @@ class History:
                     points[series] = point
                 else:
                     self.dropped += 1
-            except (ValueError, TypeError):
+            except ValueError, TypeError:
                 self.dropped += 1
 
     async def settle(self) -> None:
@@ -197,7 +197,7 @@ class History:
         try:
             before = self._store.get_from("meta", key)
             row = history_format.appended(key, before, minute, point)
-        except (Damaged, StorageDamaged):
+        except Damaged, StorageDamaged:
             before, row = None, history_format.appended(key, None, minute, point)
         operations.append(("meta", key, row))
         if before is not None:

@@ -32,7 +32,6 @@ EVENT: Final = 0  # a line of JSON (trace id, request id, ARN, deadline), and th
 LOADED, MISSING, BROKEN = 1, 2, 3  # The last two say why, and the process ends.
 RESULT, ERROR = 4, 5
 CHANGED: Final = 6  # instead of either: a source file has changed, and the process ends
-ANSWERS_IN_ASCII: Final = sys.version_info < (3, 12)  # as Lambda's runtime of that version
 
 Handler = Callable[[Any, "LambdaContext"], Any]
 
@@ -289,7 +288,7 @@ def _json(value: Any, above: set[int]) -> str:
         return "NaN" if value.is_nan() else str(value)
     if not isinstance(value, dict | list | tuple):
         value = value.decode() if isinstance(value, bytes) else value
-        return json.dumps(value, ensure_ascii=ANSWERS_IN_ASCII)
+        return json.dumps(value, ensure_ascii=False)
     if id(value) in above:
         raise ValueError("Circular reference detected")
     above.add(id(value))

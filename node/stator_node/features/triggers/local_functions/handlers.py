@@ -73,7 +73,7 @@ class Process:
             if size > ANSWER_BYTES_MAX:
                 return TOO_LARGE, b""
             return kind, await reader.readexactly(size)
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             code = await self._process.wait()
             return None, (f"signal {-code}" if code < 0 else f"exit status {code}").encode()
 

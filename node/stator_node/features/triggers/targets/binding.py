@@ -68,6 +68,6 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
         return target
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=secrets[AUTHORITY])
-    except (ssl.SSLError, TypeError, ValueError):
+    except ssl.SSLError, TypeError, ValueError:
         raise ValueError("the authority's file is absent, or has no certificate in PEM") from None
     return replace(target, headers=target.headers | {AUTHORITY: secrets[AUTHORITY]})

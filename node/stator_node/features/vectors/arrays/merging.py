@@ -173,7 +173,7 @@ def _restored(
     def vectors_of(some: Numbers) -> Vectors:
         vectors = np.empty((len(some), definition.dimensions), np.float32)
         numbers = starts.searchsorted(some, "right") - 1
-        for number in np.unique(numbers):
+        for number in np.unique(numbers).tolist():
             is_its = numbers == number
             vectors[is_its] = parts[number].vectors[some[is_its] - starts[number]]
         return vectors

@@ -90,7 +90,7 @@ class Part:
     def size_bytes(self) -> int:
         """The bytes of the rows that are alive. The others go soon, or are a split's other half."""
         overhead = ROW_OVERHEAD_BYTES + (0 if self.graph is None else LINK_BYTES)
-        return self.alive_count * (self.vectors.strides[0] + self.facts.strides[0] + overhead)
+        return int(self.alive_count * (self.vectors.strides[0] + self.facts.strides[0] + overhead))
 
     def having(self, alive: Mask) -> Part:
         return replace(self, alive=alive, alive_count=int(np.count_nonzero(alive)))

@@ -72,7 +72,7 @@ async def compare_timeline(record: ArchiveRecord, archive: Objects, timeline: st
     name = objects.TIMELINES + timeline
     try:
         stored = objects.read_timeline(name, await archive.get(name))
-    except (NoSuchObject, ObjectDamaged, NotRestorable):
+    except NoSuchObject, ObjectDamaged, NotRestorable:
         if not await archive.listed(objects.bases_of(timeline)):
             record.change_timeline(timeline, is_broken=True)
     else:

@@ -145,7 +145,7 @@ async def stored_watermark(store: ReadableObjects, owner: str) -> dict[str, list
     try:
         stored = await store.get(pool_objects.watermark_name(owner))
         return pool_objects.read_watermark(owner, stored)
-    except (NoSuchObject, ObjectDamaged, NotRestorable):
+    except NoSuchObject, ObjectDamaged, NotRestorable:
         return {}
 
 

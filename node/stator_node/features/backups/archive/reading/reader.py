@@ -17,7 +17,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import IO, TypeVar
+from typing import IO
 
 from stator_core.clock import stamp_at
 from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
@@ -39,8 +39,6 @@ from stator_node.features.backups.archive.reading.segment_cache import SegmentCa
 from stator_node.features.backups.archive.reading.state import State
 from stator_node.features.backups.archive.reading.walk import Known, Walk, get_object
 from stator_node.interfaces import ScratchCipher
-
-T = TypeVar("T")
 
 
 class Reader:
@@ -242,7 +240,9 @@ class Reader:
             raise NotRestorable(walk.damage or lacks)
         return walk.covers
 
-    async def _all(self, prefix: str, read: Callable[[str, bytes], T]) -> tuple[list[T], list[str]]:
+    async def _all[T](
+        self, prefix: str, read: Callable[[str, bytes], T]
+    ) -> tuple[list[T], list[str]]:
         found, unreadable = [], []
         for name, _ in await self._store.listed(prefix):
             try:

@@ -11,7 +11,6 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.archive_coverage import (
@@ -39,8 +38,6 @@ from stator_node.features.backups.archive.reading.bundle_index import BundleInde
 from stator_node.features.backups.archive.reading.listing import SegmentsInTime
 from stator_node.features.backups.archive.reading.segment_cache import CachedSegments
 from stator_node.scheduler import running_scheduler
-
-E = TypeVar("E", Entry, SizedItem)
 
 BATCH_ITEMS = 32  # in a slice of the scheduler
 BATCH_BYTES = 1 << 20
@@ -220,7 +217,9 @@ def _changes(name: str, records: list[Entry]) -> list[Change]:
         raise NotRestorable(f"{name} is damaged: {error}") from None
 
 
-def in_batches(entries: Iterable[E], count_max: int, bytes_max: int) -> Iterator[list[E]]:
+def in_batches[E: (Entry, SizedItem)](
+    entries: Iterable[E], count_max: int, bytes_max: int
+) -> Iterator[list[E]]:
     """Yield lists that end with the entry which reaches either limit. Only values' bytes count."""
     batch: list[E] = []
     size = 0

@@ -290,7 +290,7 @@ class Archiver:
                 await self._count_waiting()
                 try:
                     size, is_whole = await self._write_segment(checkpoint, min(room, SEGMENT_BYTES))
-                except (NotRestorable, ObjectDamaged):
+                except NotRestorable, ObjectDamaged:
                     self.is_lost = True
                     raise
             written += size

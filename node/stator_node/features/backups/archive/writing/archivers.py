@@ -308,7 +308,7 @@ class Archivers:
                 async with asyncio.timeout(seconds):
                     if (cover := await ask(archiver)) is not None:
                         found.setdefault(archiver.feed.timeline, []).append(cover)
-            except (NotLeading, DynamoDBError, StorageFailed, StoreFailed, TimeoutError):
+            except NotLeading, DynamoDBError, StorageFailed, StoreFailed, TimeoutError:
                 failed.append(archiver.feed.timeline)
 
         lost = self._writer.lost

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from stator_core.clock import stamp_at
 from stator_core.errors import ValidationException
@@ -29,8 +29,6 @@ from stator_node.features.backups.archive.reading.walk import get_object
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.pending import side_by_side
 
-T = TypeVar("T")
-R = TypeVar("R")
 TABLES_AT_ONCE = 4
 
 
@@ -276,7 +274,7 @@ def _ids(tables: Iterable[Table]) -> set[str]:
     return {each.first_table_id for each in tables}
 
 
-async def _each(work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:
+async def _each[T, R](work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:
     turns = asyncio.Semaphore(TABLES_AT_ONCE)
 
     async def in_turn(thing: T) -> R:

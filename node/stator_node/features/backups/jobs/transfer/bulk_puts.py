@@ -86,7 +86,7 @@ class BulkPuts:
             except PASSING as error:
                 logger.warning("the memos of bulk put %s stay for now: %s", job.name, error)
                 return
-            except (TransferFailed, DynamoDBError):
+            except TransferFailed, DynamoDBError:
                 pass  # The table is gone or takes no writes. What is left of the memos expires.
             self._marked_at[job.name] = now
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Final
 
 from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.features.access.authorization.requester import Requester
@@ -30,7 +30,6 @@ from stator_node.features.backups.jobs.jobs import (
 )
 from stator_node.item_files.unpacking import unpacked
 
-J = TypeVar("J", bound=TransferJob)
 TOKEN_SECONDS: Final = 8 * 3600
 WORKING_AT_ONCE: Final = 2  # of each kind. Others wait, and hold no memory meanwhile.
 _CODES: Final = {CANCELLED: "Cancelled", OVERDUE: "TimedOut"}
@@ -160,11 +159,11 @@ def described(job: TransferJob) -> Members:
     return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}
 
 
-def with_token(jobs: list[J], token: str, now: float) -> J | None:
+def with_token[J: TransferJob](jobs: list[J], token: str, now: float) -> J | None:
     recent = (job for job in reversed(jobs) if now - (job.ended or now) < TOKEN_SECONDS)
     return next((job for job in recent if job.facts["shown"]["ClientToken"] == token), None)
 
 
-def check_job_limit(jobs: list[J], most: int) -> None:
+def check_job_limit[J: TransferJob](jobs: list[J], most: int) -> None:
     if sum(job.ended is None for job in jobs) >= most:
         raise LimitExceededException(f"Only {most} {jobs[0].kind} operations can run at once")
