@@ -171,7 +171,7 @@ def _unpack(folder: Path) -> None:
 def separate_apt(place: Path, suite: str) -> tuple[str, ...]:
     """Return an apt-get command whose lists and downloads are in `place`, not the machine's."""
     (place / "lists" / "partial").mkdir(parents=True)
-    (source,) = mirror() or ["http://deb.debian.org/debian"]
+    source = mirror()
     (place / "sources.list").write_text(f"deb [signed-by={KEYRING}] {source} {suite} main\n")
     options = (
         f"Dir::Etc::sourcelist={place}/sources.list",

@@ -39,8 +39,8 @@ ARCHIVES_KEPT = 8  # the latest release's, today's, and some of the last commits
 # By the version of Python: the Debian that has it.
 SUITES = {"3.14": "forky"}
 # What the base has besides the smallest Debian, and what it can do without.
-BASE_PACKAGES = "python3,ca-certificates"
-BUILDER_PACKAGES = f"{BASE_PACKAGES},gcc,libc6-dev,libpython3-dev"
+BASE_PACKAGES = "python3.14,ca-certificates"
+BUILDER_PACKAGES = f"{BASE_PACKAGES},gcc,libc6-dev,libpython3.14-dev"
 NOT_NEEDED = (
     "usr/share/doc",
     "usr/share/man",
@@ -49,7 +49,7 @@ NOT_NEEDED = (
     "var/cache",
     "var/lib/apt",
 )
-PIP = "pip==25.3"  # The machine's own may be too old for that Python.
+PIP = "pip==26.3.1"  # The machine's own may be too old for that Python.
 CERTIFICATES = Path("/etc/ssl/certs")
 # Settings of pip that mean a folder of this machine, which a build does not see.
 NOT_FOR_BUILDS = ("find-links", "cache-dir", "target", "prefix", "log")
@@ -70,6 +70,7 @@ BASE_FILE = """\
 FROM scratch
 COPY . /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+RUN ln -s /usr/bin/python3.14 /usr/local/bin/python3
 """
 
 
@@ -170,7 +171,8 @@ def _base(packages: str = BASE_PACKAGES) -> str:
 
 def lay_out_debian(root: Path, suite: str, packages: str) -> None:
     """The smallest Debian with these packages, in a folder. Raises Missing."""
-    options = ["--variant=minbase", f"--include={packages}", suite, str(root), *mirror()]
+    # An older debootstrap has no script for a later suite, and that of sid serves them all.
+    options = ["--variant=minbase", f"--include={packages}", suite, str(root), mirror(), "sid"]
     try:
         _run([str(found("debootstrap")), *options])
     except BuildFailed as failure:
@@ -204,14 +206,14 @@ def python_version() -> str:
     return re.findall(r"ARG BASE=python:([\d.]+)", (ROOT / "Dockerfile").read_text())[0]
 
 
-def mirror() -> list[str]:
-    """Where the machine's apt gets Debian from. On another distribution, debootstrap chooses."""
+def mirror() -> str:
+    """Where the machine's apt gets Debian from, or Debian's own address on another distribution."""
     of_debian = "Created-By: Packages", "Label: Debian"
     command = ["apt-get", "indextargets", "--format", "$(REPO_URI)", *of_debian]
     try:
-        return subprocess.check_output(command, text=True).split()[:1]
-    except OSError, subprocess.CalledProcessError:
-        return []
+        return subprocess.check_output(command, text=True).split()[0]
+    except OSError, subprocess.CalledProcessError, IndexError:
+        return "http://deb.debian.org/debian"
 
 
 def _pip_settings() -> str:
