@@ -35,7 +35,8 @@ class Issuer:
         claims = {"iss": f"https://{ISSUER}", "sub": SUBJECT, "aud": [AUDIENCE]}
         claims |= {"iat": now, "nbf": now, "exp": now + 600} | changes
         payload = json.dumps({name: each for name, each in claims.items() if each is not None})
-        return jwt.api_jws.encode(payload.encode(), self.key, self.algorithm, {"kid": self.kid})
+        key = jwt.Key.load(self.key, self.algorithm)
+        return jwt.api_jws.encode(payload.encode(), key, self.algorithm, {"kid": self.kid})
 
 
 def role_arn(name):

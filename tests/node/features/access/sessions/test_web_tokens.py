@@ -15,6 +15,7 @@ from support.access.web_identity import AUDIENCE, ISSUER, SUBJECT, Issuer
 NOW = 1_800_000_000
 OURS = Issuer()
 CLAIMS = jwt.decode(OURS.token(NOW), options={"verify_signature": False})
+SYMMETRIC = jwt.encode(CLAIMS, jwt.Key.load("k" * 32, "HS256"))
 
 
 def providers(jwks=None):
@@ -37,7 +38,7 @@ REFUSED = {
     "another key": (Issuer().token(NOW), "signature"),
     "an unknown key": (Issuer(kid="new").token(NOW), "no key of the token's kid"),
     "no algorithm": (jwt.encode(CLAIMS, None, "none"), "signature"),
-    "a symmetric one": (jwt.encode(CLAIMS, "k" * 32, "HS256"), "signature"),
+    "a symmetric one": (SYMMETRIC, "signature"),
     "another issuer": (OURS.token(NOW, iss="https://other.example"), "No OpenIDConnect provider"),
     "no issuer": (OURS.token(NOW, iss=[1]), "No OpenIDConnect provider"),
     "another audience": (OURS.token(NOW, aud=["stator:shop/other"]), "Incorrect token audience"),
@@ -75,4 +76,4 @@ def test_a_provider_without_a_public_key_vouches_for_nobody(jwks):
         jwks = json.dumps({"keys": [jwt.get_algorithm_by_name("HS256").to_jwk("k" * 32, True)]})
 
     with pytest.raises(ServiceError, match="has no key"):
-        verified(jwt.encode(CLAIMS, "k" * 32, "HS256"), providers(jwks), NOW)
+        verified(SYMMETRIC, providers(jwks), NOW)
