@@ -1,7 +1,6 @@
 """The clients in examples/go and examples/node, against a server that verifies signatures.
 
-Each is built as examples/README.md says. Go's go.mod has the versions of the testbed's
-cert-manager, and it is built with the same flags, so Go compiles gRPC once for both.
+Each is built as examples/README.md says.
 """
 
 from __future__ import annotations

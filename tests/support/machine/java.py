@@ -32,8 +32,8 @@ def built_program(name: str, source: Path) -> Path:
     for tool in ("java", "javac", "mvn"):
         if shutil.which(tool) is None:
             raise NoJava(
-                f"{name} needs Java 17 and Maven: there is no `{tool}` on the "
-                "path (apt-get install openjdk-17-jdk-headless maven)"
+                f"{name} needs Java 25 and Maven: there is no `{tool}` on the "
+                "path (apt-get install openjdk-25-jdk-headless maven)"
             )
     sources = [source.with_name("pom.xml"), source]
     digest = hashlib.sha256(b"".join(each.read_bytes() for each in sources)).hexdigest()[:16]
@@ -53,7 +53,7 @@ def built_program(name: str, source: Path) -> Path:
 def _build(project: Path, source: Path, folder: Path) -> None:
     goal = ["dependency:copy-dependencies", f"-DoutputDirectory={folder}"]
     _run(["mvn", "--quiet", "--batch-mode", "--file", str(project), *goal])
-    _run(["javac", "-cp", f"{folder}/*", "-d", str(folder), str(source)])
+    _run(["javac", "--release=25", "-cp", f"{folder}/*", "-d", str(folder), str(source)])
 
 
 def _run(command: list[str]) -> None:
