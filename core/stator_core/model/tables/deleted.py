@@ -26,6 +26,7 @@ from stator_core.model.tables.deletion import (
 from stator_core.model.tables.description import next_stream_label
 from stator_core.model.tables.former import arn_with_name, former_tables
 from stator_core.model.tables.replication import PARTED_BY_LEAVING
+from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Fill, Index, Table
 
@@ -39,7 +40,7 @@ def deletion_record(
         cause,
         reason,
         kept_until,
-        is_unfinished=table.fill is not None,
+        is_unfinished=table.status == "CREATING" and not in_force(table).is_served,
         recovery_days=table.recovery_days,
         was_replica=table.replication is not None,
         had_kinesis=any(each.stream_label is None for each in table.triggers),

@@ -20,7 +20,7 @@ class Deletion(Record):
     cause: Cause
     reason: str
     kept_until: float | None = None  # None: it is collected
-    is_unfinished: bool = False  # A restore, import or copy was filling it, so it has not served.
+    is_unfinished: bool = False  # It has never served: a job or another Region had yet to fill it.
     # The deletion ends these three before the table is kept.
     recovery_days: int = 0
     was_replica: bool = False

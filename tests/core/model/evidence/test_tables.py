@@ -63,6 +63,7 @@ def test_the_present_protection_counts(table, given):
         (SERVED, 0, NOW, False),
         (FILLING, 60, NOW + 60, True),
         (UNDIVIDED, 60, NOW, True),
+        (FILLING.changed(fill=Fill(is_done=True)), 60, NOW + 60, False),  # Its partitions serve.
         (REHEARSED, 60, NOW, False),
     ],
 )
