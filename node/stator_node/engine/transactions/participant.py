@@ -49,6 +49,7 @@ from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.operations.write_portions import INDEX_BYTES
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.seals import Seals
 from stator_node.engine.transactions.lock_queues import LockQueues
 from stator_node.engine.transactions.step_runner import (
     charge_reads,
@@ -245,14 +246,15 @@ class Participant:
                 seen.append(Seen(version, item.payload, item.size))
         return messages.seen_body(seen)
 
-    def awaited_tables(self, body: bytes) -> bytes:
+    def awaited_tables(self, seals: Seals, body: bytes) -> bytes:
         """Answer with the identifiers of the tables that its locks and decisions wait for.
 
-        The answer is null until the table is deleted here, since more may come.
+        The answer is null until the table is deleted or sealed here, since more may come.
         """
         for anchor in messages.read_keys(body):
             self._guard.check_held(anchor)
-        if self._table().status not in ("DELETING", DELETED):
+        is_deleted = self._table().status in ("DELETING", DELETED)
+        if not (is_deleted or seals.holds(self._hosted.state)):
             return b"null"
         commit, anchors = self._commit, list[bytes]()
         for key in [LOCK + each for each in commit.open.locks]:

@@ -361,10 +361,10 @@ def test_a_decision_alone_is_never_too_large_and_names_the_tables_that_it_waits_
     monkeypatch.setattr(participant, "DECISION_BYTES_MAX", 1)
     it = Replica(music().changed(status="DELETING"))
     assert it.verdict(it.steps.decide(it.body)).outcome is Outcome.TOO_LARGE
-    assert it.steps.awaited_tables(b"[]") == b"[]"
+    assert it.steps.awaited_tables(None, b"[]") == b"[]"
     alone = messages.step_body(it.attempt, (), Votes([{}], [it.attempt.primary]))
     assert it.verdict(it.steps.decide(alone)).outcome is Outcome.DONE
-    assert it.steps.awaited_tables(b"[]") == b"[1]"
+    assert it.steps.awaited_tables(None, b"[]") == b"[1]"
 
 
 def test_old_items_beyond_a_frames_room_are_left_out_of_the_reasons(monkeypatch):

@@ -55,7 +55,7 @@ def register(
             OperationCode.WRITE_ONCE: partial(remembered.receive, table),
             OperationCode.FATE: it.resolution,
             OperationCode.READ_TOGETHER: it.read,
-            OperationCode.AWAITED_TABLES: it.awaited_tables,
+            OperationCode.AWAITED_TABLES: partial(it.awaited_tables, host.seals),
         }
 
     def tables_gone(request: Request) -> None:
