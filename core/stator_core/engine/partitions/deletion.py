@@ -4,7 +4,7 @@ A replica applies only what is committed. So the report of any one, of any age, 
 partition has committed for the hashes that it had then. Silence proves nothing.
 
     it has DELETING, or is sealed on a majority    it takes no more writes
-    it has DELETED                                 its *word*: no lock or decision is open
+    it has the record's revision in DELETED        its *word*: no lock or decision is open
 
 A leader takes the description in DELETED only when that word is true (`open_transactions.py`).
 """
@@ -44,7 +44,8 @@ def ranges_without_word(deleted: Table, held: Iterable[Held]) -> list[HashRange]
     """Return the hashes that may still have a lock or a decision."""
     if _has_never_served(deleted):
         return []
-    return list(gaps_between(sorted(it.range for it in held if has_word(it.table, deleted))))
+    given = (each.range for each in held if _has_word(each.table, deleted))
+    return list(gaps_between(sorted(given)))
 
 
 def knows_deletion(description: Table, deleted: Table) -> bool:
@@ -53,8 +54,9 @@ def knows_deletion(description: Table, deleted: Table) -> bool:
     return is_deleted and description.undeletions == deleted.undeletions
 
 
-def has_word(description: Table, deleted: Table) -> bool:
-    return description.status == DELETED and description.undeletions == deleted.undeletions
+def _has_word(description: Table, deleted: Table) -> bool:
+    """A word counts for its own revision, so none outlasts an undeletion or a migration."""
+    return description.status == DELETED and description.revision >= deleted.revision
 
 
 def has_majority(partition: PartitionDescriptor, node_ids: Set[str]) -> bool:

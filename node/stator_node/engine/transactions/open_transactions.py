@@ -13,7 +13,6 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from stator_core.engine.partitions.deletion import has_word
 from stator_core.model.feeds import stream_shards
 from stator_core.model.formats.transaction_format import LOCK, read_lock
 from stator_core.model.tables.status import DELETED
@@ -54,8 +53,7 @@ class OpenTransactions:
         # A recovered partition ends no lock before its next description.
         has_locks = bool(known.locks) and not state.is_unconfirmed
         if description.status == DELETED:
-            is_first = not has_word(state.table, description)
-            return description.is_kept and is_first and (has_locks or bool(known.decisions))
+            return description.is_kept and (has_locks or bool(known.decisions))
         if not has_locks or not stream_shards.is_ending(state.shards, description):
             return False
         is_undeletion = description.undeletions > state.table.undeletions

@@ -38,7 +38,7 @@ def test_each_range_needs_its_own_proof(high, sealed, is_writable, has_word):
 
 def test_the_word_of_an_earlier_deletion_does_not_count():
     back = table_undeleted(KEPT, "Back", "another", NOW)
-    again = back.changed(status="DELETING", deletion=DELETING.deletion)
+    again = back.changed(status="DELETING", deletion=DELETING.deletion, revision=KEPT.revision + 2)
     held = [Held(LOW, KEPT), Held(HIGH, KEPT)]
 
     assert writable_ranges(again, held, PARTITIONS, set())

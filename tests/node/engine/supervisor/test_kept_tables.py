@@ -213,6 +213,7 @@ async def test_a_table_that_lacks_a_partition_is_refused_and_can_be_purged(parti
 async def test_a_restarted_node_waits_for_a_kept_table_only_while_that_has_a_leader():
     async with with_music() as cluster:
         await cluster.delete()
+        await asyncio.sleep(1)  # A further entry would make the follower fetch its snapshot.
         follower = next(each for each in cluster.pods if each is not cluster.leader())
         follower.partitions[1].rebuilding = True
         ready = asyncio.create_task(until_caught_up(follower.node.host, follower.node.view))

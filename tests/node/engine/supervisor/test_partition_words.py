@@ -10,19 +10,24 @@ import pytest
 from stator_core.engine.placement.types import MergePartitions
 from stator_core.errors import ResourceInUseException
 from stator_core.evidence import NoEvidence
+from stator_core.features.global_tables.membership.deletion import StrongTableEnded
 from stator_core.model.evidence.purges import no_period, purge_requested
 from stator_core.model.evidence.replicas import SupervisorOrdered
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.replication import Replication
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.supervisor.deleted_tables import DeletedTables
 from stator_node.engine.supervisor.partition_words import NO_LEADER, NO_MAJORITY, OPEN_TRANSACTION
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import recovery
+from stator_node.engine.transactions.open_transactions import OpenTransactions
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.memory import MemoryItemStore
 from support.engine.two_tables import AWAY, BOTH, HOME, TwoTables, on_two_tables
+from support.small_cluster import CALLER
+from support.table_bodies import create_body
 from support.virtual_hosts import in_virtual_time
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
@@ -56,21 +61,29 @@ def lose_majority(cluster, partition_id):
 
 
 @contextlib.asynccontextmanager
-async def answered_with_a_lock_left(cluster, *stalled):
-    """Home has committed, Away is locked, and these partitions hear no Raft message."""
+async def without_leaders(cluster, *stalled):
+    """These partitions hear no Raft message."""
     step = HostedReplica.step
     with pytest.MonkeyPatch.context() as stall:
+        stall.setattr(
+            HostedReplica, "step", lambda it, sent: it.partition_id in stalled or step(it, sent)
+        )
+        for pod in cluster.pods:  # Also a leader without work notices that it is alone.
+            for each in set(stalled) & pod.partitions.keys():
+                pod.partitions[each].step_down()
+        await cluster.until(lambda: not any(map(cluster.has_leader, stalled)))
+        yield
+
+
+@contextlib.asynccontextmanager
+async def answered_with_a_lock_left(cluster, *stalled):
+    """Home has committed, Away is locked, and these partitions have no leaders."""
+    async with contextlib.AsyncExitStack() as stack:
         with pytest.MonkeyPatch.context() as late:
             late.setattr(Recovery, "_look", lambda *_: None)
             await cluster.stop_before(OperationCode.FINISH, call := cluster.write(*BOTH))
             await call
-            stall.setattr(
-                HostedReplica, "step", lambda it, sent: it.partition_id in stalled or step(it, sent)
-            )
-            for pod in cluster.pods:  # Also a leader without work notices that it is alone.
-                for each in set(stalled) & pod.partitions.keys():
-                    pod.partitions[each].step_down()
-            await cluster.until(lambda: not any(map(cluster.has_leader, stalled)))
+            await stack.enter_async_context(without_leaders(cluster, *stalled))
         yield
 
 
@@ -103,6 +116,52 @@ async def test_a_primary_without_a_leader_is_sealed_and_keeps_its_commit(cluster
     await until_gone(cluster, 1)
     assert await cluster.count(AWAY) == 1
     await cluster.until(lambda: not any(it.node.host.seals.revisions for it in cluster.pods))
+
+
+@on_two_tables
+async def test_a_word_of_an_earlier_revision_collects_nothing(cluster):
+    """A migrated partition may be DELETED with an open decision. Its record is revised."""
+    async with answered_with_a_lock_left(cluster, 2):
+        cluster.tables.kept_seconds = lambda _: 60
+        with pytest.MonkeyPatch.context() as earlier:
+            earlier.setattr(OpenTransactions, "must_wait", lambda *_: False)
+            await delete(cluster, HOME)
+            (kept,) = cluster.catalog.kept()
+            await cluster.until(lambda: cluster.supervisor.descriptions.is_acknowledged(kept))
+        kept = cluster.catalog.save_deleted(kept)
+        await asyncio.sleep(3)
+
+        assert cluster.records(DECISION)
+        assert cluster.tables.why_not_collected(kept) == OPEN_TRANSACTION
+
+    await cluster.until(lambda: cluster.tables.why_not_collected(kept) is None)
+    assert await cluster.count(AWAY) == 1
+
+
+@on_two_tables
+async def test_a_sealed_partition_names_the_table_that_its_lock_waits_for(cluster):
+    """It never gets DELETING, and refuses DELETED while it has the lock."""
+    async with answered_with_a_lock_left(cluster, 1):
+        async with without_leaders(cluster, 2):
+            await delete(cluster, AWAY)
+        await cluster.until(lambda: cluster.has_leader(2))
+
+        with pytest.raises(ResourceInUseException, match="with Home has not ended"):
+            await purge(cluster, *cluster.catalog.kept())
+
+    await until_gone(cluster, 2)
+
+
+@on_two_tables
+async def test_a_replica_that_leaves_before_it_has_partitions_waits_for_nothing(cluster):
+    await cluster.pods[0].kill()
+    new = cluster.tables.new_table(create_body(), CALLER)
+    cluster.tables.save(new.changed(replication=Replication("eu", is_closed=True)))
+
+    cluster.tables.drop(new, StrongTableEnded(new.table_id))
+
+    await cluster.until(lambda: new.name not in cluster.catalog.tables)
+    await until_gone(cluster, new.identifier)
 
 
 @pytest.mark.long
