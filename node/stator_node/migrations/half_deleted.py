@@ -1,7 +1,8 @@
 """Brings the tables that a release up to 0.5.0 left half deleted into today's states.
 
-Those destroyed a table that was not kept while it was still DELETING. One of which anything may be
-gone is recorded as collected, and any other gets a period of 0.
+Those destroyed a table that was not kept while it was still DELETING. One whose partitions were
+let go is recorded as collected, and any other gets a period of 0. One process may have deleted
+items too, but it collects the table with the write that frees its name and closes its stream.
 """
 
 from __future__ import annotations
@@ -35,9 +36,7 @@ def changes(store: ItemStore) -> Iterator[list[Operation]]:
     for name, table in catalog.read_descriptors(store):
         if isinstance(table, Table) and table.status == "DELETING":
             key, deleting = catalog.TABLE_PREFIX + name.encode(), _with_deletion(table)
-            # The last backup came first, and ended the timeline.
-            is_whole = table.archive_timeline or (stored and table.identifier not in leaving)
-            if table.is_kept or is_whole:
+            if table.is_kept or table.identifier not in leaving:
                 yield [catalog.descriptor_operation(key, deleting)]
             else:
                 yield [_collected(table_deleted(deleting)), ("meta", key, None)]

@@ -36,9 +36,10 @@ def migrated(tables=(), unnamed=(), **old_members):
         (KEPT, {}, NOW + 60),
         (NOT_KEPT.changed(archive_timeline="line"), {}, NOW),
         (NOT_KEPT, {"leaving": [7]}, NOW),
+        (NOT_KEPT, {}, NOW),  # One process collects it with the write that closes its stream.
     ],
 )
-def test_a_whole_table_goes_on_as_kept(table, old_members, kept_until):
+def test_a_deletion_goes_on_unless_partitions_were_let_go(table, old_members, kept_until):
     (found,) = Catalog(migrated([table], **old_members)).tables.values()
 
     assert (found.status, found.deletion.kept_until) == ("DELETING", kept_until)
@@ -47,13 +48,12 @@ def test_a_whole_table_goes_on_as_kept(table, old_members, kept_until):
 @pytest.mark.parametrize(
     "given",
     [
-        {"tables": [NOT_KEPT]},
         {"tables": [NOT_KEPT.changed(deletion=None)], "leaving": [NOT_KEPT.identifier]},
         {"unnamed": [NOT_KEPT]},
         {"unnamed": [NOT_KEPT.changed(status="DELETED", deletion=None)]},
     ],
 )
-def test_a_table_of_which_anything_may_be_gone_is_collected(given):
+def test_a_table_whose_partitions_may_be_gone_is_collected(given):
     catalog = Catalog(migrated(**given))
 
     (found,) = catalog.deleted.values()
