@@ -83,6 +83,7 @@ def cluster_control(
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     life = table_lifecycle(settings, catalog, work, clock)
     life.awaits_partitions = partial(awaits_partitions, catalog, view)
+    supervisor.delayed = life.delayed
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )

@@ -22,7 +22,8 @@ from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.tables.work import TableWork
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import ApiOperation, AskRegion, Caller, Clock, ItemStore, RegionListener

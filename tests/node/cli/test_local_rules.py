@@ -143,6 +143,19 @@ def test_250_tables_with_indexes_are_made_at_a_time(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("zones", ["1", "3"])
+def test_a_table_has_no_items_during_its_delay(tmp_path, zones):
+    with serving(tmp_path, "--table-delay-seconds=600", "--zones", zones) as server:
+        client = server.client()
+        client.create_table(**create_body())
+        until = time.monotonic() + 2  # much longer than partitions take to be made
+
+        while time.monotonic() < until:
+            assert "not found" in refusal(client.scan, TableName="Music")
+            time.sleep(0.1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("zones", ["1", "3"])
 def test_a_table_is_seen_creating_and_its_history_outlives_a_kill(tmp_path, zones):
     with serving(tmp_path, *STRICT, "--zones", zones) as server:
         client, begun = server.client(), time.monotonic()

@@ -133,6 +133,8 @@ class Supervisor:
         self._idle_seconds = 0.0
         self._round_at = 0.0  # when the last round ended, by `maintenance.now`
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all exist
+        # A new table serves as soon as it has partitions, so these get none yet.
+        self.delayed: Callable[[], list[Table]] = list
         self.gone: set[int] = set()  # identifiers of deleted indexes of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord(
             format_level=OLDEST if Catalog.is_begun(store) else machine.part(first_level)(view)
@@ -258,7 +260,7 @@ class Supervisor:
         """Return what a round must react to at once: not sizes, traffic or waiting times."""
         catalog = self._catalog
         tables = *catalog.tables.values(), *catalog.deleted.values(), keyless_tables(catalog)
-        wishes = set(self.membership.replaced), len(self._in_flight)
+        wishes = set(self.membership.replaced), len(self._in_flight), self.delayed()
         # A snapshot that has arrived makes room for the next move.
         reports = [node.report for node in self._view.nodes.values()]
         copied = [each.rebuilding for each in reports]
@@ -353,10 +355,12 @@ class Supervisor:
 
     def served_names(self) -> list[str]:
         """Return the names of the tables and global indexes that should have all partitions."""
+        delayed = {table.name for table in self.delayed()}
         return [
             name
             for table in self._catalog.tables.values()
             if table.status != "DELETING" and table.partitions_on_creation
+            if table.name not in delayed
             for name in (
                 table.name,
                 *(f"{table.name}/{i.name}" for i in table.global_indexes if i.status != "DELETING"),
@@ -388,7 +392,8 @@ class Supervisor:
         parts = self._catalog, self._view, self._record, self.warming.partitions()
         tables = specified_tables(*parts)
         keyless = keyless_tables(self._catalog)
-        tables = tuple(each for each in tables if each.identifier not in keyless)
+        left_out = {*keyless, *(it for each in self.delayed() for it in identifiers_of(each))}
+        tables = tuple(each for each in tables if each.identifier not in left_out)
         return Specification(tables, self._configuration, self._left_over(), keyless)
 
     def observation(self) -> Observation:

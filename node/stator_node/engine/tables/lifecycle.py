@@ -18,7 +18,7 @@ import logging
 from collections.abc import Callable, Coroutine, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Protocol
+from typing import Any
 
 import orjson
 
@@ -45,7 +45,7 @@ from stator_core.model.tables import status as table_status
 from stator_core.model.tables.deleted import table_deleted, table_purged
 from stator_core.model.tables.deletion import Cause
 from stator_core.model.tables.description import TableStatistics
-from stator_core.model.tables.table import Index, ResourcePolicy, Table
+from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_core.requests.tables import (
     create_table,
     delete_table,
@@ -63,6 +63,7 @@ from stator_node.engine.tables.deletion_log import DeletionLog
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.keys import Keys
 from stator_node.engine.tables.stale_counts import StaleCounts
+from stator_node.engine.tables.work import TableWork
 from stator_node.interfaces import ApiOperation, Caller, Clock, ObjectCaller, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, doubling_pauses
 
@@ -104,43 +105,6 @@ class Change:
 
 
 Preparing = Callable[[dict[str, Any], Caller, Iterator[int]], Change]
-
-
-class TableWork(Protocol):
-    """The work behind tables' states. `local/table_work.py` does it in one process."""
-
-    async def activate(self, table: Table) -> None:
-        """Make a table in CREATING or UPDATING ready, then save its next state."""
-
-    async def close(self, table: Table) -> None:
-        """Return when a table in DELETING can take no more writes. It destroys nothing."""
-
-    def awaited_partitions(self, table: Table) -> str | None:
-        """Say why a deleted table's partitions have not given their word, or return None.
-
-        For a table in DELETING, say only what will not end without a person.
-        """
-
-    def purge(self, table: Table) -> None:
-        """Begin to delete the items and indexes of a table that is recorded as collected."""
-
-    async def remove_index(self, table: Table, index: Index) -> None:
-        """Delete the entries of a global index, then the index."""
-
-    async def fill_index(self, table: Table, index: Index) -> None:
-        """Backfill a new global index, then save it as ACTIVE."""
-
-    def statistics(self, table: Table) -> TableStatistics:
-        """Return how many items a table has and how large it is, as far as it has been counted."""
-
-    def when_counted(self, table: Table, answer: Callable[[], bytes]) -> bytes | Pending[bytes]:
-        """Call `answer` once `statistics` is cheap for this table."""
-
-    def warming(self, table: Table) -> frozenset[int]:
-        """Return the identifiers of the table and indexes that lack partitions for their units."""
-
-    def storage_failed(self, error: StorageFailed) -> None:
-        """Handle the store's refusal of a change of the catalog."""
 
 
 class TableLifecycle:
@@ -276,6 +240,16 @@ class TableLifecycle:
                 self._work.purge(table)
             elif no_period(table):
                 self._collections.start(self._collect_soon(table))
+
+    def delayed(self) -> list[Table]:
+        """Return the new, empty tables whose delay is far from over. They must not serve yet."""
+        soon = asyncio.get_running_loop().time() + SETTLING_SECONDS_BEFORE
+        waiting = (self._catalog.tables.get(name) for name, due in self._due.items() if due > soon)
+        return [
+            table
+            for table in filter(None, waiting)
+            if table.status == "CREATING" and table.fill is None and not table.undeletions
+        ]
 
     def drop(self, table: Table, evidence: DropEvidence) -> None:
         """Begin to delete a table. Raises ValidationException if it is protected, StorageFailed."""
