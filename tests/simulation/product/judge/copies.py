@@ -15,6 +15,7 @@ from simulation.product.client import Failed
 from simulation.product.deployment import CACHE_PORT
 from simulation.product.items import HOT, SOME_INDEX_KEYS, TWINS
 from simulation.product.judge import rewound
+from simulation.product.judge.history import may_be_locked
 from simulation.product.ledger import CLOCK_SECONDS
 from simulation.product.steps.tables import unfinished
 from simulation.promise import PromiseBroken
@@ -150,9 +151,10 @@ async def streams_are_equal(run, copy, items):
         shards, all_records = await _read_stream(run, copy.region, stream.arn)
         records = by_key(all_records)
         whole_from = rewound.last_missed_split(shards) if stream.is_rewound else 0
-        if any(_is_after(it, closed_at) for each in records.values() for it in each):
-            raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}")
         for key in table.keys:
+            late = [each for each in records[key] if _is_after(each, closed_at)]
+            if len(late) > _locks_at(run, copy, key, closed_at):
+                raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}: {late}")
             kept = [it for it in records[key] if _is_after(it, rewound.emptied_at(copy, key))]
             if kept != sorted(kept, key=_number_of):
                 raise NotYet(f"a stream's shards are out of order: {key} of {copy}, {shards}")
@@ -181,6 +183,12 @@ async def streams_are_equal(run, copy, items):
                     raise NotYet(
                         f"a trigger {wrong}: {key} of {copy}, {trigger}: {found} for {expected}"
                     )
+
+
+def _locks_at(run, copy, key, moment):
+    """Return how many locks an item may have had. A stream ends only after their records."""
+    writes = (each for each in _own_writes(copy, key) if each.began < moment)
+    return int(any(may_be_locked(each, moment, run.faults) for each in writes))
 
 
 def _has_had(copy, key, value, since):
