@@ -18,6 +18,7 @@ from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import AWAIT_QUESTION, SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.system_partition.client import SystemClient
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transport.server import FrameServer
@@ -109,7 +110,8 @@ def cluster_control(
     # Only gateways of other processes are told the account, with its secrets.
     operations = of_clients | internal if is_pod else of_clients
     account = role.requests.get(OperationCode.ACCOUNT) if is_pod else None
-    requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, operations, account)
+    for_gateways = operations, account, SystemClient(partition_calls)
+    requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, *for_gateways)
     server: FrameServer = FrameServer(hello, requests, tls=for_listening(settings.tls))
     role.add_metrics(lambda: of_ended_nodes(view, supervisor.membership.replaced))
     role.add_metrics(supervisor.lacking_copies.families)

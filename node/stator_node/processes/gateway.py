@@ -116,6 +116,7 @@ async def _serve(settings: GatewaySettings) -> int:
     reader = CatalogReader(SystemClient(partition_calls))
     own_reads = OwnReads(view, reader.confirm, shown, clock, settings.account)
     remote = RemoteTables(links, view.poll, own_reads.answer, lambda: view.epoch)
+    reader.ask_supervisor = remote.ask
     control = ControlLink(remote.operation, remote, seeks_supervisor=bool(settings.supervisor))
     operations = remote.operations(features.names())
     role = GatewayRole(settings, view, control, operations, Sources(), clock, view.problems)

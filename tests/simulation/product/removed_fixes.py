@@ -183,6 +183,11 @@ FIXES = {
             ("supervisor/table_work.py", "= partial(self._is_outdated, record)", "= bool"),
         ],
     ),
+    "cut-gateway-keeps-old-policies": Fix(
+        "Deny does not hold",
+        (*POOL, "second gateway", ">deny_beside_a_cut_gateway"),
+        [("processes/gateway.py", "reader.ask_supervisor = remote.ask", "pass")],
+    ),
     "copy-is-shown-before-its-record": Fix(
         "ACTIVE and then CREATING",
         (*POOL, ">interrupt_a_creation"),

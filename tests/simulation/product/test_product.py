@@ -72,6 +72,15 @@ def test_a_gateway_that_has_missed_a_names_next_table_keeps_every_promise():
 
 
 @pytest.mark.long
+def test_a_deny_holds_at_a_gateway_that_reaches_only_the_supervisors():
+    steps = (Step("deny_beside_a_cut_gateway", 1),)
+    outcome = simulate(Plan(1, (3,), ("second gateway",), {}, steps))
+
+    assert outcome.failure == ""
+    assert not outcome.counts["refused deny_beside_a_cut_gateway"]
+
+
+@pytest.mark.long
 def test_an_outdated_replica_keeps_its_items_beside_a_damaged_leader():
     limits = {"log_entries_kept": 0, "compact_every": 1}
     outcome = simulate(Plan(1, (3,), ("encryption",), limits, (Step("damage_last_copy", 1),)))

@@ -2,12 +2,14 @@
 
 It reads every second, and for requests that are about to be denied. Requests share reads, and reads
 are paced, so clients that keep asking for missing tables cost the system partition a bounded
-number. Invariant: nobody is given a read that has already begun. See docs/design/lookup.md.
+number. A gateway without links to that partition has the supervisor pass its reads on.
+Invariant: nobody is given a read that has already begun. See docs/design/lookup.md.
 """
 
 from __future__ import annotations
 
 import logging
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Final
 
@@ -17,10 +19,21 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.table import Table
 from stator_node import periodic
 from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG, CatalogCopy, as_deleted
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.shared_rounds import SharedRounds
 from stator_node.engine.cluster_client.view import POLL_SECONDS
-from stator_node.engine.system_partition.client import AWAY, StoreAway, SystemClient
+from stator_node.engine.system_partition.client import (
+    ANSWER_SECONDS,
+    AWAY,
+    CatalogPage,
+    StoreAway,
+    SystemClient,
+    catalog_page,
+    catalog_request,
+)
 from stator_node.engine.tables.catalog import descriptor_in
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Answer
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -28,6 +41,8 @@ logger = logging.getLogger(__name__)
 ROUND_SECONDS: Final = 1.0
 PAUSE_SECONDS: Final = 0.01  # between two reads
 WHOLE_READS_MAX: Final = 3  # in a row, while the catalog changes faster than it is read
+
+type Ask = Callable[[OperationCode, bytes, float], Awaitable[Answer]]  # the last: seconds to wait
 
 
 class CatalogReader:
@@ -39,6 +54,7 @@ class CatalogReader:
         self._records: dict[bytes, Table] = {}
         self._revision = 0
         self._failure = ""  # of the last read
+        self.ask_supervisor: Ask | None = None
 
     def confirm(self) -> Pending[None]:
         """Resolve once the view has the catalog as it is after this call.
@@ -58,11 +74,12 @@ class CatalogReader:
         while True:
             with suppress(ServiceUnavailable):
                 await self.confirm()
-            await periodic.tick(POLL_SECONDS if self._version is None else ROUND_SECONDS)
+            is_lacking = self._version is None or self._failure
+            await periodic.tick(POLL_SECONDS if is_lacking else ROUND_SECONDS)
 
     async def _read(self) -> None:
         # Until a supervisor has led, a migration may have moved only a part of the catalog.
-        if not self._view.epoch or (self._failure and not self._client.has_majority()):
+        if not self._view.epoch:
             raise ServiceUnavailable(NO_CATALOG)
         try:
             self._take(*await self._changes())
@@ -78,7 +95,7 @@ class CatalogReader:
         version, is_whole = self._version, False
         changes: dict[bytes, bytes | None] = {}
         for _ in range(WHOLE_READS_MAX):
-            page = await self._client.catalog(version)
+            page = await self._page(version)
             if page.is_whole:
                 changes, is_whole = {}, True
             version = page.version
@@ -87,9 +104,23 @@ class CatalogReader:
                 return version, changes, is_whole
             # Pages are of different moments. The changes since the first make them of one.
             while page.next is not None:
-                page = await self._client.catalog(None, page.next)
+                page = await self._page(None, page.next)
                 changes |= page.records
         raise StoreAway(AWAY)
+
+    async def _page(self, known: str | None, start: str = "") -> CatalogPage:
+        """The supervisor acts on what this gateway authorizes, so its policies must get here."""
+        if not self._client.has_majority():
+            if self.ask_supervisor is not None:
+                asked = catalog_request(known, start)
+                answer = await self.ask_supervisor(
+                    OperationCode.SYSTEM_CATALOG, asked, ANSWER_SECONDS
+                )
+                if answer.status is Status.RESULT:
+                    return catalog_page(answer.body)
+            if self._failure:
+                raise StoreAway(AWAY)
+        return await self._client.catalog(known, start)
 
     def _take(self, version: str, changes: dict[bytes, bytes | None], is_whole: bool) -> None:
         """Raises Damaged and ValueError, and has then changed nothing."""

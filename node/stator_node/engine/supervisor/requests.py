@@ -40,7 +40,7 @@ from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
-from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.client import AWAY, StoreAway, SystemClient
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
@@ -72,8 +72,10 @@ class SupervisorRequests:
         clock: Clock,
         tables: Mapping[str, ApiOperation],
         account: Callable[[Members], bytes] | None = None,
+        system: SystemClient | None = None,
     ) -> None:
-        """`tables` and `account` (`AccountStore.tell`) answer the gateways of other processes."""
+        """`tables`, `account` (`AccountStore.tell`) and `system` answer separate gateways."""
+        self._system = system
         self._account = account
         self._tables = tables
         self._cluster_id = cluster_id
@@ -142,6 +144,12 @@ class SupervisorRequests:
                 told = self._account(orjson.loads(request.body))
                 await self._supervisor.leadership.confirm()
                 request.answer(Status.RESULT, told)
+                return
+            if request.operation == OperationCode.SYSTEM_CATALOG and self._system is not None:
+                if not self._system.has_majority():
+                    raise StoreAway(AWAY)
+                page = await self._system.send(OperationCode.SYSTEM_CATALOG, request.body)
+                request.answer(Status.RESULT, page)
                 return
             if request.operation == OperationCode.AWAIT_QUESTION and AWAIT_QUESTION in self._tables:
                 gateway = Caller(sender.sender_id, "", "")

@@ -109,13 +109,16 @@ class SystemClient:
 
     async def catalog(self, known: str | None, start: str = "") -> CatalogPage:
         """Read the catalog's changes since the version `known`. Raises item_format.Damaged."""
-        asked = {"known": known, "start": start}
-        head, members, found = await self._ask(OperationCode.SYSTEM_CATALOG, asked)
-        by_name = {
-            records.name_of(key): None if value is None else item_format.payload_of(key, value)
-            for _, key, value in found
-        }
-        return CatalogPage(head.catalog_version, by_name, members["next"], members["is_whole"])
+        return catalog_page(
+            await self.send(OperationCode.SYSTEM_CATALOG, catalog_request(known, start))
+        )
+
+    async def send(self, code: OperationCode, body: bytes) -> bytes:
+        seconds = ANSWER_SECONDS + self.grace_seconds()
+        try:
+            return await self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
+        except DynamoDBError as error:
+            raise StoreAway(AWAY) from error
 
     async def _ask(
         self,
@@ -123,11 +126,20 @@ class SystemClient:
         asked: Members,
         writes: Sequence[StoredWrite] = (),
     ) -> tuple[Head, Members, list[StoredWrite]]:
-        body = messages.encode(asked, writes)
-        seconds = ANSWER_SECONDS + self.grace_seconds()
-        sent = self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=seconds)
-        try:
-            members, found = messages.decode(await sent)
-        except DynamoDBError as error:
-            raise StoreAway(AWAY) from error
+        members, found = messages.decode(await self.send(code, messages.encode(asked, writes)))
         return system_head.from_json(members["head"]), members, found
+
+
+def catalog_request(known: str | None, start: str) -> bytes:
+    return messages.encode({"known": known, "start": start})
+
+
+def catalog_page(answer: bytes) -> CatalogPage:
+    """Raises item_format.Damaged, ValueError."""
+    members, found = messages.decode(answer)
+    by_name = {
+        records.name_of(key): None if value is None else item_format.payload_of(key, value)
+        for _, key, value in found
+    }
+    version = system_head.from_json(members["head"]).catalog_version
+    return CatalogPage(version, by_name, members["next"], members["is_whole"])

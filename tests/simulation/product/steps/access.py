@@ -26,7 +26,9 @@ CLEAN_FAULTS = (
     "lose_disk",
     "store_outage",
     "function_outage",
+    "deny_beside_a_cut_gateway",
 )
+CUT_SECONDS_MAX = 20
 
 
 def _policy(effect, **more):
@@ -81,12 +83,12 @@ async def try_everywhere(run, copy):
     )
 
 
-async def _try(run, copy, denial, gateway):
+async def _try(run, copy, denial, gateway, request=None):
     """Ask as the denied user. A gateway that has once enforced the Deny must never go back."""
     if not _is_in_force(copy, denial):
         return
     must_deny, chance = gateway in denial.gateways, run.world.random
-    name, body = chance.choice(denial.requests) if must_deny else denial.requests[0]
+    name, body = request or chance.choice(denial.requests) if must_deny else denial.requests[0]
     port = chance.choice((HTTP_PORT, CACHE_PORT)) if "cache" in run.plan.features else HTTP_PORT
     try:
         await run.client.once(copy.region, name, body, gateway=gateway, port=port, key=denial.key)
@@ -193,9 +195,9 @@ async def _try_renaming(run, region, user):
 
 
 @operation(causes=("description",), weight=2)
-async def deny(scene):
+async def deny(scene, copy=None):
     """Deny a new user by the table's policy, by a tag of the table, or by the user's own policy."""
-    run, copy = scene.run, scene.copy()
+    run, copy = scene.run, copy or scene.copy()
     user, arn, key = await _new_user(scene, copy.region)
     name, call = user["UserName"], partial(scene.client.call, copy.region)
 
@@ -216,6 +218,24 @@ async def deny(scene):
             await give("Deny")
         copy.denial = denial = Denial(key, set(), _of_table(copy), run.now)
         await asyncio.gather(*(_watch(run, copy, denial, it, user) for it in copy.region.gateways))
+
+
+@fault("pool", "second gateway", causes=("description",))
+async def deny_beside_a_cut_gateway(scene):
+    """A gateway reaches the supervisors, but no storage node."""
+    run, copy = scene.run, scene.copy(lambda it: it.region.size > 1)
+    scene.victims.append(gateway := scene.one_of(copy.region.gateways))
+    links = [(gateway, each) for each in copy.region.processes("node")]
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(run.harm("isolate", [gateway]))
+        stack.enter_context(run.cutting(links, run.world.network.cut))
+        run.client.avoided.append(gateway)
+        stack.callback(run.client.avoided.remove, gateway)
+        async with scene.within(CUT_SECONDS_MAX):
+            await deny(scene, copy)
+            if denial := copy.denial:
+                tries = (_try(run, copy, denial, gateway, it) for it in denial.requests)
+                await asyncio.gather(*tries)
 
 
 @operation(causes=("description",))
