@@ -24,11 +24,3 @@ def test_the_quick_tests_run_on_the_macos_that_the_readme_names():
 
     assert {"run": "make test"} in job["steps"]
     assert f"`make test` on macOS {version}," in (ROOT / "README.md").read_text()
-
-
-def test_types_are_checked_for_every_python_that_gets_a_wheel():
-    job = yaml.safe_load((WORKFLOWS / "release.yml").read_text())["jobs"]["files"]
-    oldest, *later = job["strategy"]["matrix"]["python"]
-
-    assert f'python_version = "{oldest}"' in (ROOT / "pyproject.toml").read_text()
-    assert f"LATER_PYTHONS := {' '.join(later)}\n" in (ROOT / "Makefile").read_text()

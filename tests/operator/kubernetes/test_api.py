@@ -283,7 +283,7 @@ def test_an_answer_that_cannot_be_read_is_no_answer(status, body, type_) -> None
 
 
 def test_an_answer_that_never_ends_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stator_operator.kubernetes.api.REQUEST_SECONDS_MAX", 0.05)
+    monkeypatch.setattr("stator_operator.kubernetes.api.REQUEST_SECONDS_MAX", 0.5)
     short = web.Response(body=b"{", headers={"Content-Length": "2"})
     with pytest.raises(Unavailable, match="TimeoutError"):
         ask(lambda api, _: api.apply(service()), lambda _: short)

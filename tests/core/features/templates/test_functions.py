@@ -36,7 +36,7 @@ def test_a_function_has_its_folder_environment_and_globals():
 
 
 def test_another_language_is_named_with_the_flag_that_binds_it():
-    text = SAM.replace("python3.13", "nodejs22.x")
+    text = SAM.replace("python3.14", "nodejs22.x")
     unbound = read(text, runs_functions=True)
     bound = read(text, runs_functions=True, bound=frozenset({"Ship"}))
 

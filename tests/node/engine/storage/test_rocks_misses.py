@@ -47,11 +47,16 @@ def store(database, tmp_path):
     store.close()
 
 
-def listed(store):
-    # Without RWF_NOWAIT the product lists no files, so there is nothing to test. That is so on
-    # macOS and with conda-forge's Python. CI's Python has it.
+@pytest.fixture(autouse=True)
+def can_ask_the_kernel(monkeypatch):
+    """Without RWF_NOWAIT, as on macOS and in conda-forge's Python, every file counts as cached."""
     if not rocks_misses.NO_WAIT:
-        pytest.skip("this Python cannot ask the kernel what it has cached")
+        preadv = os.preadv
+        monkeypatch.setattr(rocks_misses, "NO_WAIT", 8)
+        monkeypatch.setattr(os, "preadv", lambda *arguments: preadv(*arguments[:3]))
+
+
+def listed(store):
     misses = RocksMisses(store)
     misses.lister.join()
     return misses
@@ -76,7 +81,7 @@ class PageCache:
         return self._pread(descriptor, size, offset)
 
     def _without_waiting(self, descriptor, buffers, offset, flags):
-        assert flags == os.RWF_NOWAIT
+        assert flags == rocks_misses.NO_WAIT
         if not any(offset in each for each in self.read.get(os.fstat(descriptor).st_ino, ())):
             raise BlockingIOError
         buffers[0][:] = self._pread(descriptor, len(buffers[0]), offset)
