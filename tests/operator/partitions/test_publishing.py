@@ -74,7 +74,9 @@ def test_what_is_gone_is_removed_and_what_was_deleted_is_made_again() -> None:
 
         uid = kept.object()["metadata"]["uid"]
         await kept.api.delete("Table", NAMESPACE, "music", uid)
-        await kept.until(lambda: kept.server.of("Table") == [])
+        await kept.until(
+            lambda: kept.server.of("Table") == [] and not kept.cluster.view.replicas_of(1)
+        )
         await publish(again)
         assert shown(kept) == {}
 

@@ -77,6 +77,7 @@ def test_pool_and_volumes_go_only_when_the_supervisor_says_that_the_table_is_pur
 )
 def test_only_unprotected_dead_letters_go_with_the_pool(name, is_protected, stays):
     async def scene(kept):
+        await kept.until(lambda: not kept.cluster.catalog.deleted)
         body = create_body(TableName=name, DeletionProtectionEnabled=is_protected)
         kept.cluster.tables.operations()["CreateTable"](body, CALLER)
         assert await pool_stays(kept) == stays

@@ -42,3 +42,9 @@ class Folder:
 
     def has_all(self) -> bool:
         return all(self.store.get_from(family, key) == value for family, key, value in WRITES)
+
+
+def forget(store, table):
+    """Take a table out of the catalog, as the end of its deletion does."""
+    catalog = Catalog(store)
+    catalog.remove_deleted(catalog.save_deleted(catalog.tables[table.name]))

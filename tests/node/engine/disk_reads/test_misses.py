@@ -12,6 +12,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
+from stator_core.model.tables.deleted import table_deleted
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.pending import as_pending
 from support import virtual_hosts
@@ -203,9 +204,10 @@ def test_a_batch_of_another_region_leaves_nothing_of_a_table_that_is_deleted_ami
         await until(lambda: any(each.arguments[0][0] == "items" for each in hanging))
         disk.hanging = None
 
-        await LocalTableWork(east.node.catalog, east.node.executor, east.node.counter).delete(
-            east.table.changed(status="DELETING")
-        )
+        work = LocalTableWork(east.node.catalog, east.node.executor, east.node.counter)
+        deleting = east.node.catalog.save(east.table.changed(status="DELETING"))
+        await work.close(deleting)
+        work.purge(east.node.catalog.save_deleted(table_deleted(deleting)))
         for miss in hanging:
             disk.end(miss)
         await asyncio.sleep(1)

@@ -361,6 +361,7 @@ def test_a_deleted_tables_stream_survives_its_pods() -> None:
             arn = await streaming(cluster)
             await count_up(cluster, "a", range(1, 6))
             await delete(cluster)
+            await cluster.until(lambda: stored(cluster, "items") == [0, 0, 0])
             for pod in cluster.pods:
                 await pod.kill()
             for pod in cluster.pods:
@@ -376,6 +377,7 @@ def test_a_deleted_tables_stream_survives_its_pods() -> None:
 async def delete(cluster: SmallCluster) -> None:
     await cluster.execute("DeleteTable", TableName="Music")
     await cluster.until(lambda: "Music" not in cluster.catalog.tables)
+    await cluster.until(lambda: not any(cluster.catalog.kept()))
 
 
 async def streaming_again(cluster: SmallCluster, old: str) -> str:

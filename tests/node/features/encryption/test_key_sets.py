@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import StorageLocked
-from support.encryption.keyed_folder import OWN, OWN_KEY, USUAL, USUAL_KEY, WRITES, Folder
+from support.encryption.keyed_folder import OWN, OWN_KEY, USUAL, USUAL_KEY, WRITES, Folder, forget
 
 
 def test_a_key_that_is_away_at_the_start_locks_its_table_alone() -> None:
@@ -36,7 +35,7 @@ def test_a_table_can_be_deleted_without_its_key() -> None:
     store = folder.start().store
 
     store.delete_range("items", OWN_KEY[:4], USUAL_KEY[:4])
-    Catalog(store).remove("Own")
+    forget(store, OWN)
     folder.round()
 
     assert ([*store.cursor("items", b"", b"\xff")], folder.key_manager.away) == (

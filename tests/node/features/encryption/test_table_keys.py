@@ -11,7 +11,6 @@ from stator_core.model.tables.encryption import INACCESSIBLE
 from stator_node.engine.cluster_client.node_report import NodeReport
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.records import Records
-from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption import status
 from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.table_keys import (
@@ -22,7 +21,7 @@ from stator_node.features.encryption.table_keys import (
 )
 from support import virtual_time
 from support.encryption.any_keys import AnyKeys
-from support.encryption.keyed_folder import OWN, Folder
+from support.encryption.keyed_folder import OWN, Folder, forget
 from support.one_node import Node
 from support.table_bodies import create_body
 
@@ -184,7 +183,7 @@ def test_a_node_that_has_missed_the_deletion_names_only_the_key():
 
 def test_one_process_notices_that_a_deleted_tables_key_goes_and_comes():
     folder = Folder()
-    Catalog(folder.store).remove(OWN.name)
+    forget(folder.store, OWN)
 
     for away in ({"own"}, set()):
         folder.keys.away = away

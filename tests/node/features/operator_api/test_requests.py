@@ -81,12 +81,14 @@ def test_a_table_that_was_deleted_while_a_node_was_away_lacks_nothing() -> None:
         away = next(pod for pod in cluster.pods if pod is not cluster.leader())
         await away.kill()
         await cluster.execute("DeleteTable", TableName="Music")
-        await cluster.until(lambda: not cluster.catalog.tables)
+        await cluster.until(lambda: not cluster.view.leaders_of(1))
         needed = [node["needed"] for node in (await ask("GET", "pool"))["nodes"]]
 
+        cluster.supervisor.actions.delete = lambda *_: asyncio.sleep(0, False)
         await away.start()
         cluster.view.join(away.node_id, away.zone, Address("127.0.0.1", away.port))
-        await cluster.until(lambda: len(cluster.view.fresh()) == 3)
+        await asyncio.sleep(5)  # It catches up with the system partition, and keeps its replica.
+        assert cluster.view.replicas_of(1)
         assert (await ask("GET", "pool"))["partitions"]["lacking"] == 0
         assert sorted(needed) == [0, 1, 1], "only for the system partition"
 

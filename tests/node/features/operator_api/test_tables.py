@@ -109,6 +109,7 @@ def test_an_object_makes_a_table_that_is_active_when_its_partitions_have_leaders
         await operator.delete()
         entry = await operator.settled()
         assert (entry["description"], entry["object"]) == (None, None)
+        await operator.cluster.until(lambda: not operator.cluster.catalog.deleted)
         assert await operator("GET", "tables") == NO_TABLES
 
     with_operator(story)

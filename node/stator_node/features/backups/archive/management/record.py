@@ -54,7 +54,6 @@ class TimelineRecord(records.Record):
     earliest: int = 0
     aged: int = 0  # the time by which the window moves; it follows a clock's jump slowly
     ended: int = 0
-    ends_with_table: bool = False  # Its table is kept, and the window closes when that ends.
     whole_from: int = 0  # the end of its first base
     based: int = 0  # the end of its newest base
     base_bytes: int = 0
@@ -62,6 +61,7 @@ class TimelineRecord(records.Record):
     has_changed: bool = False
     is_broken: bool = False  # the store is not as this record left it
     unsure: Spans = ()
+    ends_with_table: bool = False  # Its table is kept, and the window closes when that ends.
 
 
 class ArchiveRecord:
