@@ -188,6 +188,11 @@ FIXES = {
         (*POOL, "second gateway", ">deny_beside_a_cut_gateway"),
         [("processes/gateway.py", "reader.ask_supervisor = remote.ask", "pass")],
     ),
+    "copy-is-sent-before-its-commit": Fix(
+        "uncommitted record",
+        POOL,
+        [("system_partition/epochs.py", "if waits:", "if False:")],
+    ),
     "copy-is-shown-before-its-record": Fix(
         "ACTIVE and then CREATING",
         (*POOL, ">interrupt_a_creation"),

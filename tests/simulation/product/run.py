@@ -403,7 +403,8 @@ def undisturbed():
 def outcome_of(run):
     LOGGER.handlers, failure = [run], ""
     try:
-        with revisions.saves_are_current(partial(run.world.fail, "a catalog", error=None)):
+        fail = partial(run.world.fail, "a catalog", error=None)
+        with revisions.saves_are_current(fail), revisions.catalog_commits_first(fail):
             run.to_the_end()
     except SimulationFailed as error:
         failure = str(error)

@@ -4,12 +4,18 @@ import contextlib
 import traceback
 from math import inf
 
+import orjson
 import pytest
 
 from simulation.product.judge.rewound import may_be_forgotten
 from simulation.product.ledger import Period
 from simulation.promise import PromiseBroken
-from stator_node.engine.tables.catalog import Catalog
+from stator_core.engine.system_partition import records
+from stator_core.model.formats.item_format import payload_of
+from stator_core.model.tables.table import from_json
+from stator_node.engine.storage_node.requests import range_requests
+from stator_node.engine.system_partition.client import SystemClient
+from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, Catalog, descriptor_in
 
 
 class ShownStatuses:
@@ -47,4 +53,36 @@ def saves_are_current(fail):
 
     with pytest.MonkeyPatch.context() as patches:
         patches.setattr(Catalog, "save", checked)
+        yield
+
+
+@contextlib.contextmanager
+def catalog_commits_first(fail):
+    """A successor would give the revision of an uncommitted record to another description."""
+    committed = set()  # TableIds with revisions
+    load, write, describe = Catalog.__init__, SystemClient.write, range_requests._describe
+
+    def loaded(catalog, store):
+        load(catalog, store)
+        tables = *catalog.tables.values(), *catalog.deleted.values()
+        committed.update((each.table_id, each.revision) for each in tables)
+
+    async def written(client, epoch, revision, writes):
+        head = await write(client, epoch, revision, writes)
+        for _, key, value in writes if head.epoch == epoch else ():
+            if value and (name := records.name_of(key)).startswith((TABLE_PREFIX, DELETED_PREFIX)):
+                table = descriptor_in(name, payload_of(key, value))
+                committed.add((table.table_id, table.revision))
+        return head
+
+    def checked(host, transactions, request):
+        table = from_json(orjson.loads(request.body)["table"])
+        if (table.table_id, table.revision) not in committed:
+            fail(f"a partition is sent an uncommitted record: {table.name}, {table.revision}")
+        describe(host, transactions, request)
+
+    with pytest.MonkeyPatch.context() as patches:
+        patches.setattr(Catalog, "__init__", loaded)
+        patches.setattr(SystemClient, "write", written)
+        patches.setattr(range_requests, "_describe", checked)
         yield
