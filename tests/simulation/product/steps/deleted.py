@@ -18,6 +18,7 @@ CLOSING_SECONDS = 12  # for a table to be closed once its key is gone
 STALL_SECONDS = 10  # longer than a restart and the end of a stream take
 FIRST_PAUSE_SECONDS = 0.005  # between the requests to a table that is being deleted
 FROZEN_SECONDS_MAX = 15
+LAST_BACKUP_SECONDS = 30
 # The steps that can go on while a name passes to another table: their own requests would follow it.
 BESIDE_A_NEW_NAMESAKE = {*OF_ONE_ZONE, *OF_THE_STORE, "burst", "scan_slowly", "lossy_network"}
 BESIDE_A_NEW_NAMESAKE |= {"crash_everything", "lose_majority", "cut_regions", "function_outage"}
@@ -36,8 +37,20 @@ async def delete(copy):
     copy.deleted_at, copy.gone_at = now, copy.region.run.now
 
 
+async def _until_backed_up(run, copy):
+    """A restore waits only three seconds for the SYSTEM backup, which a slow store may outlast."""
+    asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
+    while is_kept_whole(copy) and run.now < copy.gone_at + LAST_BACKUP_SECONDS:
+        listed = (await run.client.call(copy.region, "ListBackups", **asked))["BackupSummaries"]
+        if copy.table_id in (it["TableId"] for it in listed if it["BackupStatus"] == "AVAILABLE"):
+            return
+        await asyncio.sleep(0.5)
+
+
 async def restored_by_name(scene, source):
     """Return a deleted table's latest items. A refusal must offer that table as a choice."""
+    if "store_seconds" in scene.run.plan.limits:
+        await _until_backed_up(scene.run, source)
     name = f"table{next(scene.run.numbers)}"
     body = {"SourceTableName": source.table.name, "UseLatestRestorableTime": True}
     body |= {"TargetTableName": name, "ClientToken": name}
