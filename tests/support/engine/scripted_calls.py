@@ -17,6 +17,7 @@ class ScriptedCalls:
         self.clock, self.chance, self.loop = LoopClock(), float, asyncio.get_running_loop()
         self.view = SimpleNamespace(
             partition_of=lambda *_: None,
+            undeletion_flags={},
             poll=lambda **_: asyncio.sleep(0),
         )
 

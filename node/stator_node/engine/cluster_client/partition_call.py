@@ -47,7 +47,7 @@ from stator_node.engine.cluster_client.hedges import (
 from stator_node.engine.cluster_client.histories import request_history
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode, name_of
 from stator_node.engine.cluster_client.recent_keys import RecentKeys, Route
-from stator_node.engine.cluster_client.undeletion_flags import NAMELESS
+from stator_node.engine.cluster_client.undeletion_flags import NAMELESS, UNDELETED
 from stator_node.engine.transport.frame_format import CAUGHT_UP, CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
@@ -71,7 +71,6 @@ UNKNOWN_OUTCOME: Final = (
 )
 NO_LEADER: Final = "The partition that holds this key has no leader at this moment."
 GONE: Final = "No storage pod has this table or index any more: try again."
-UNDELETED: Final = "The table has been deleted and undeleted meanwhile: try again."
 _OF_A_CURRENT_REPLICA: Final = EVENTUAL | CURRENT
 # Bound once, because an enumeration's members cost a lookup each time.
 _SCAN: Final = OperationCode.SCAN

@@ -26,6 +26,7 @@ from stator_core.requests.items.batch_write_item import TableWrites
 from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.undeletion_flags import check_not_undeleted
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.item_executor import NOT_WRITTEN, REFUSED_FOR_NOW
 from stator_node.engine.operations.plain import is_plain_put, put_body
@@ -113,6 +114,11 @@ class Batches:
         def send(part: Part) -> Pending[bytes]:
             first = part[0]
             if first.plain_put is not None:
+                if undeleted := self._view.undeletion_flags:
+                    try:
+                        check_not_undeleted(undeleted, (first.table,))
+                    except ServiceUnavailable as error:
+                        return failed(error)
                 places, code, data = [first.place], _PLAIN_PUT, first.plain_put
             else:
                 places, code = [entry.place for entry in part], OperationCode.BATCH_WRITE_ITEM

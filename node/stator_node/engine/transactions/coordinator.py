@@ -61,6 +61,7 @@ from stator_node.engine.cluster_client.partition_call import (
     PartitionCalls,
     Scattered,
 )
+from stator_node.engine.cluster_client.undeletion_flags import check_not_undeleted
 from stator_node.engine.commit.request_steps import portions
 from stator_node.engine.operations.transactions import Found
 from stator_node.engine.operations.write_portions import UNDIVIDED_BYTES, write_weights
@@ -108,7 +109,12 @@ class Coordinator:
         return self._tasks.start(self._write(actions, token, invocation))
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
-        return self._tasks.start(read_together(self._calls, [key for _, key in items]))
+        return self._tasks.start(self._read(items))
+
+    async def _read(self, items: Sequence[tuple[Table, bytes]]) -> list[Found]:
+        found = await read_together(self._calls, [key for _, key in items])
+        check_not_undeleted(self._calls.view.undeletion_flags, (table for table, _ in items))
+        return found
 
     async def _write(
         self, actions: Sequence[Action], token: Token | None, invocation: Invocation | None
@@ -355,6 +361,8 @@ class AttemptRun:
         Nothing was done then. The primary is asked even after a refusal, because it records that
         for the token and may have reasons of its own. It also has the receipt for a replay.
         """
+        tables = (each.table for each in self._actions)
+        check_not_undeleted(self._calls.view.undeletion_flags, tables)
         is_replay, anchors = self._of_home is Outcome.REPLAYED, [*self.anchors, *self._claimed]
         all_agree = self._of_home is Outcome.DONE and not any(self.reasons)
         votes = Votes(

@@ -58,6 +58,7 @@ class Searches:
 
 
 def in_partitions(calls: PartitionCalls) -> Find:
+    from stator_node.engine.cluster_client.undeletion_flags import check_not_undeleted
     from stator_node.engine.routing.router import partition_holding
 
     async def find(table: Table, index: Index, search: Search) -> list[bytes]:
@@ -73,6 +74,7 @@ def in_partitions(calls: PartitionCalls) -> Find:
 
     async def ask(table: Table, index: Index, search: Search) -> list[bytes]:
         places, code = (search.start, search.end - 1), OperationCode.SEARCH_VECTORS
+        check_not_undeleted(calls.view.undeletion_flags, (table,))
         call = calls.send(index.identifier, places, code, search.encode(), eventual=True)
         try:
             return [await call]

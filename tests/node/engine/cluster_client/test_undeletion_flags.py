@@ -50,3 +50,26 @@ async def test_each_kind_of_request_is_refused_for_the_old_name_and_served_for_t
         await cluster.until(cluster.is_at_rest)
         for operation, body in requests("Back").items():
             await cluster.execute(operation, **body)
+
+
+@pytest.mark.parametrize("operation", ["BatchWriteItem", "TransactWriteItems", "TransactGetItems"])
+@in_virtual_time
+async def test_a_request_does_not_follow_its_table_when_its_gateway_hears_of_that(operation):
+    async with KeepingCluster() as cluster:
+        await cluster.create_table()
+        await cluster.create_table("Other")
+        at_arrival = dict(cluster.view.tables)
+        await cluster.delete()
+        await cluster.undelete("Back")
+        await cluster.until(cluster.is_at_rest)
+        view = ClusterView(cluster.links, cluster.clock, "z0")
+        view.meet(cluster.view.members())
+        await view.poll()
+        view.serving = at_arrival.__getitem__
+        gateway = ClusterRouter(view, PartitionCalls(view, cluster.clock, lambda: 0.5), {})
+
+        with pytest.raises(ServiceUnavailable, match="undeleted"):
+            await answer_to(gateway.execute(operation, requests("Music")[operation], CALLER))
+
+        for name in ("Back", "Other"):
+            assert not (await cluster.execute("Scan", TableName=name, ConsistentRead=True))["Count"]

@@ -18,6 +18,7 @@ class Partitions:
 
     def __init__(self, ends, lost=None):
         self.view, self._known, self._ends, self._lost = self, (50, 100), ends, lost
+        self.undeletion_flags = {}
 
     def partition_of(self, _identifier, place):
         return SimpleNamespace(
