@@ -90,7 +90,7 @@ def cluster_control(
     )
     role.at_start(partial(_reconcile, role))  # before any port is opened
     role.before_undeletion.append(work.check_undeletion)
-    role.before_purge = supervisor.deleted_tables.words.check_purge
+    role.before_purge.append(supervisor.deleted_tables.words.check_purge)
     for feature in features.all:
         feature.cluster_control(role, data)
     role.check_operations()

@@ -164,8 +164,9 @@ class ControlRole(Role):
         # Each gets a kept table and the table that it is to become. It raises DynamoDBError to
         # refuse that, and otherwise returns sentences for the answer's Notes.
         self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []
-        # Asks partitions that have not given their word. Raises DynamoDBError to refuse a purge.
-        self.before_purge: Callable[[Table], Awaitable[None]] | None = None
+        # Each gets a table that could not be collected yet. It raises DynamoDBError to refuse a
+        # person's purge, while that would give up what can still end.
+        self.before_purge: list[Callable[[Table], Awaitable[None]]] = []
         # Gives an unsaved table a new timeline, and recovery for so many days. None: no archive.
         self.with_recovery: Callable[[Table, int], Table] | None = None
         # Returns when a table's last complete check ended, and its result.

@@ -72,3 +72,23 @@ def test_a_kept_table_is_restored_to_just_before_its_deletion(tmp_path, nodes):
         assert await pool.keys("Copy") == [*KEYS, "later"]
 
     follow(story, tmp_path, nodes)
+
+
+@in_both
+@pytest.mark.parametrize("is_away", [False, True], ids=["slow", "away"])
+def test_a_purge_gives_up_only_backups_that_cannot_become_whole(tmp_path, nodes, is_away):
+    async def story(pool):
+        await with_recovery(pool)
+        pool.region.outside.failing["store"] = int(is_away)
+        await pool.ask("PutItem", "Music", Item=item_of("later"))
+        await pool.ask("CreateBackup", "Music", BackupName="late")
+        await pool.delete()
+
+        await pool.ask("StatorPurgeTable", "Music", retry_if="purged yet")
+
+        await asyncio.sleep(15)
+        assert not (await pool.ask("StatorListDeletedTables"))["DeletedTables"]
+        listed = str(await pool.ask("ListBackups", BackupType="ALL"))
+        assert listed.count("AVAILABLE") == (0 if is_away else 2)
+
+    follow(story, tmp_path, nodes, store_seconds=0.15)

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 DELETING_SECONDS_MAX: Final = 30.0
 CREATING_SECONDS_MAX: Final = 300.0
 OPERATIONS: Final = {"undelete": "StatorUndeleteTable", "purge": "StatorPurgeTable"}
+NOT_YET: Final = "cannot be purged yet"
 GOES_ON: Final = (
     "The undeletion goes on in the server. `stator cluster status` or `kubectl stator status` "
     "shows the table's partitions."
@@ -56,7 +57,7 @@ class DeletedTables:
             self._wait_while_deleting(settings.subject)
             given = {"TableId": settings.table_id, "TargetTableName": settings.new_name}
             body = {member: value for member, value in given.items() if value is not None}
-            answer = self.call(OPERATIONS[settings.action], {"TableName": settings.subject, **body})
+            answer = self._ask(OPERATIONS[settings.action], {"TableName": settings.subject, **body})
         try:
             if "TableDescription" in answer:
                 answer["TableDescription"] = self._when_active(answer["TableDescription"])
@@ -65,6 +66,18 @@ class DeletedTables:
         finally:  # The server gives its notes only once, so a failed wait must not lose them.
             as_json = settings.output == "json"
             out.write(json.dumps(answer) + "\n" if as_json else answer_text(answer))
+
+    def _ask(self, operation: str, body: Json) -> Json:
+        """Repeat a purge while the table's backups and transactions end."""
+        for is_first in self._attempts(DELETING_SECONDS_MAX):
+            try:
+                return self.call(operation, body)
+            except Refused as error:
+                if NOT_YET not in str(error):
+                    raise
+                if is_first:
+                    print(f"{body['TableName']}: waiting until it can be purged", file=sys.stderr)
+        return self.call(operation, body)
 
     def _wait_while_deleting(self, name: str) -> None:
         """If the deletion does not end or cannot be seen, the server's refusal says what to do."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Container
 from dataclasses import replace
@@ -81,11 +82,11 @@ class KeptTableOperations:
         holder = self._catalog.tables.get(choice.table_name)
         stuck = [holder.identifier] if holder and holder.is_kept and awaited(holder) else []
         kept = self._chosen(choice, stuck)
-        if (check := self._role.before_purge) is None or awaited(kept) is None:
+        if self._life.why_not_collected(kept) is None:
             return self._purge(kept)
 
         async def after_check() -> bytes:
-            await check(kept)
+            await asyncio.gather(*(check(kept) for check in self._role.before_purge))
             return self._purge(self._chosen(replace(choice, table_id=kept.table_id), stuck))
 
         return self._requests.start(after_check())

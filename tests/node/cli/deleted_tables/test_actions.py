@@ -85,6 +85,22 @@ def test_a_wait_that_fails_still_shows_the_notes(capsys, last, words):
     assert "and CREATING.\nA note." in capsys.readouterr().out
 
 
+def test_a_purge_is_repeated_until_the_last_backup_is_whole(capsys):
+    refusals, pauses = [Refused("Table Music cannot be purged yet: …")] * 2, []
+
+    def call(operation, _):
+        if operation == "DescribeTable":
+            raise GONE
+        if refusals:
+            raise refusals.pop()
+        return {"DeletedTable": table("DELETED")}
+
+    tables = DeletedTables(call, pauses.append, lambda: sum(pauses))
+    tables.carry_out(commands.parse(["purge", "Music", "--output=json"]), sys.stdout)
+
+    assert capsys.readouterr().err == "Music: waiting until it can be purged\n"
+
+
 def test_undeleting_needs_no_permission_to_describe(capsys):
     undelete(Refused("denied", "AccessDeniedException"))
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.features.backups.evidence import backup_unfinished
 from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
@@ -26,6 +26,7 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 AGAIN_SECONDS = 2.0
 SETTLE_SECONDS = 3.0  # A request waits so long after a deletion, to find the backup whole.
+PURGE_SECONDS = 2.0
 
 
 class LastBackups:
@@ -63,6 +64,35 @@ class LastBackups:
         for table_id, until in list(self._expected.items()):
             while now() < until and table_id in self._expected:  # noqa: ASYNC110  # It is brief.
                 await asyncio.sleep(LOOK_SECONDS)
+
+    async def check_purge(self, deleted: Table) -> None:
+        """Raise ResourceInUseException while a purge would end a backup that can become whole."""
+        now = asyncio.get_running_loop().time
+        deadline = now() + PURGE_SECONDS
+        while (table := self._manager.shared.present(deleted)) and self._is_needed(table):
+            if now() < deadline:
+                await asyncio.sleep(LOOK_SECONDS)
+            elif self._is_held_up(table):
+                return
+            else:
+                raise ResourceInUseException(
+                    f"Table {table.name} cannot be purged yet: a backup or export of it is still "
+                    "being made. Try again, or undelete it and turn its recovery off."
+                )
+
+    def _is_needed(self, table: Table) -> bool:
+        if table.archive_timeline is None:
+            return False
+        last = self._last_backup(table)
+        lacks_last = table.recovery_days > 0 and not (last and last.pin.whole_at)
+        return lacks_last or self._manager.is_awaited(table.archive_timeline)
+
+    def _is_held_up(self, table: Table) -> bool:
+        """Return whether the object store, the key or a partition is away."""
+        catalog = self._context.catalog
+        lacks_key = catalog.lacks_key(table) or catalog.missing_keys.is_keyless(table)
+        is_led = self._context.workers.is_described(table)
+        return lacks_key or not is_led or self._manager.health.trouble() is not None
 
     def stop(self) -> None:
         self._tasks.cancel()

@@ -19,6 +19,7 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_core.features.access.authorization.lookups import Resource
 from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS
 from stator_core.json_types import Members
+from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
@@ -157,6 +158,11 @@ class BackupService:
     async def archived_tables(self, source: str) -> list[Resource]:
         """Answer the lookup `ARCHIVED_TABLE`. Raises DynamoDBError."""
         return await self._access.resources(source) if self._context else []
+
+    async def check_purge(self, deleted: Table) -> None:
+        """See `LastBackups.check_purge`."""
+        if self._context is not None:
+            await self._last_backups.check_purge(deleted)
 
     def interval_seconds(self) -> float:
         context = self._context

@@ -40,6 +40,7 @@ def attach(
         is_named = not settings.store.makes_keys
         role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)
     role.operations |= service.operations()
+    role.before_purge.append(service.check_purge)
     role.reconcilers["archive"] = partial(_reconcile_archive, role, archive)
     role.reconcilers["jobs"] = service.jobs.reconcile
     role.finders[ARCHIVED_TABLE] = service.archived_tables

@@ -264,13 +264,17 @@ class ArchiveManager:
                 self._points.give(point.name, table.owner)
                 self._tidy(point.moment.timeline)
 
+    def is_awaited(self, timeline: str) -> bool:
+        """Return whether a backup or job still needs more of a timeline."""
+        return timeline in self._held or bool(self._points.waiting_on(timeline))
+
     def end_feed(self, kept: Table) -> bool:
         """End the timeline of a kept table with its last backup, unless anything waits for it.
 
         Returns whether it has ended. The window stays for as long as the table is kept.
         """
         timeline = kept.archive_timeline
-        if timeline is None or timeline in self._held or self._points.waiting_on(timeline):
+        if timeline is None or self.is_awaited(timeline):
             return False
         if timeline in self._record.timelines:
             self._record.change_timeline(timeline, ended=self.shared.now(), ends_with_table=True)
