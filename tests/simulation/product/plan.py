@@ -125,12 +125,12 @@ class Plan:
         """Return the names of its features, limits and steps, and what its world is like.
 
         A step is named KIND, KIND@AIM, or with the one before it KIND>KIND@AIM. The first
-        is also named >KIND.
+        is also named >KIND, and a limit LIMIT=VALUE.
         """
         world = {"pool": max(self.regions) > 1, "regions": len(self.regions) > 1}
         world |= {"three regions": len(self.regions) > 2, "one process": max(self.regions) == 1}
         world["spare nodes"] = max(self.regions) > 3
-        own = {*self.features, *self.limits}
+        own = {*self.features, *self.limits, *(f"{it}={self.limits[it]}" for it in self.limits)}
         own |= {name for it in self.steps for name in (it.kind, f"{it.kind}@{it.aim}")}
         own |= {f"{one.kind}>{it.kind}@{it.aim}" for one, it in itertools.pairwise(self.steps)}
         own |= {f">{it.kind}" for it in self.steps[:1]}

@@ -29,6 +29,7 @@ SPARE_NODES = ("few steps", "spare nodes", "no regions")
 RESENDING = ("one process", "no regions", "deduplication")
 MISSED_TABLES = (*POOL, "second gateway", ">miss_new_tables")
 PLAIN_PUTS = ("no index", "no index of one key", "no expiring items", "no consumed capacity")
+NO_PERIOD = ("kept_seconds", "kept_seconds=0")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
 EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
 RECORD_WINS = ("quorum_recovery/catalog.py", "max([*own, *reported],", "max(own or reported,")
@@ -302,8 +303,8 @@ FIXES = {
     ),
     # No release had the following ones. They show that those features are really judged.
     "collection-awaits-no-backup": Fix(
-        "a deleted table is not restored|a deleted table shows a wrong item",
-        ("few steps", "one process", "no regions", "recovery", ">delete_table", "kept_seconds"),
+        "a deleted table has no SYSTEM backup",
+        ("few steps", "one process", "no regions", "recovery", ">delete_table", *NO_PERIOD),
         [
             (
                 "tables/lifecycle.py",
@@ -314,7 +315,7 @@ FIXES = {
     ),
     "collection-tears-a-transaction": Fix(
         "serial|shows a wrong item",
-        (*POOL, ">delete_primary_amid_locks", "kept_seconds"),
+        (*POOL, ">delete_primary_amid_locks", "no index", *NO_PERIOD),
         [
             (
                 "supervisor/partition_words.py",

@@ -119,8 +119,17 @@ async def _delete_amid_clients(scene, copy):
     table.deleted.append(copy)
     if had_recovery and copy.has_recovery and scene.maybe():
         await restore_last_state(scene, copy)
+        await _check_last_backup(scene.run, copy)
     kept.note_gone()
     return table
+
+
+async def _check_last_backup(run, copy):
+    """The restore has waited for it, and no step has purged or undeleted the table yet."""
+    asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
+    listed = (await run.client.call(copy.region, "ListBackups", **asked))["BackupSummaries"]
+    if is_kept_whole(copy) and all(each["TableId"] != copy.table_id for each in listed):
+        raise PromiseBroken(f"a deleted table has no SYSTEM backup: {copy}")
 
 
 @operation(causes=tables.CHANGE)
