@@ -11,7 +11,7 @@ A leader takes the description in DELETED only when that word is true (`open_tra
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Set
+from collections.abc import Collection, Iterable, Set
 from typing import NamedTuple
 
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, gaps_between
@@ -20,15 +20,16 @@ from stator_core.model.tables.table import Table
 
 
 class Held(NamedTuple):
-    """A replica of the table's own partitions: its hashes, and its description."""
+    """A replica of the table's own partitions: its node, its hashes and its description."""
 
+    node_id: str
     range: HashRange
     table: Table
 
 
 def writable_ranges(
     deleted: Table,
-    held: Iterable[Held],
+    held: Collection[Held],
     partitions: Iterable[PartitionDescriptor],
     sealed: Set[str],
 ) -> list[HashRange]:
@@ -36,7 +37,8 @@ def writable_ranges(
     if _has_never_served(deleted):
         return []
     closed = [each.range for each in held if knows_deletion(each.table, deleted)]
-    closed += [each.range for each in partitions if has_majority(each, sealed)]
+    shut = [each for each in held if each.node_id in sealed]
+    closed += [each.range for each in partitions if _has_majority(each, shut)]
     return list(gaps_between(sorted(closed)))
 
 
@@ -59,8 +61,10 @@ def _has_word(description: Table, deleted: Table) -> bool:
     return description.status == DELETED and description.revision >= deleted.revision
 
 
-def has_majority(partition: PartitionDescriptor, node_ids: Set[str]) -> bool:
+def _has_majority(partition: PartitionDescriptor, held: Iterable[Held]) -> bool:
+    """A voter without a replica does not count: the group may have gone on with other members."""
     voters = partition.voters
+    node_ids = {each.node_id for each in held if each.range.overlaps(partition.range)}
     return 2 * sum(each.node_id in node_ids for each in voters) > len(voters)
 
 

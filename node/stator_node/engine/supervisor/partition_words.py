@@ -157,7 +157,7 @@ class PartitionWords:
 
     def _held(self, table: Table) -> list[deletion.Held]:
         replicas = self._view.replicas_of(table.identifier)
-        return [deletion.Held(each.descriptor.range, each.table) for each in replicas]
+        return [deletion.Held(it.node_id, it.descriptor.range, it.table) for it in replicas]
 
     def _partitions_in(
         self, table: Table, ranges: Sequence[HashRange]

@@ -24,13 +24,14 @@ PARTITIONS = [new_partition(2, "Music", 1, HIGH, ("a", "b", "c"))]
         ([], "", True, False),
         ([LIVING, LIVING], "a", True, False),
         ([LIVING], "axy", True, False),
-        ([LIVING], "ac", False, False),
+        ([LIVING], "ac", True, False),
+        ([LIVING, LIVING], "ab", False, False),
         ([LIVING, DELETING], "", False, False),
         ([LIVING, KEPT], "", False, True),
     ],
 )
 def test_each_range_needs_its_own_proof(high, sealed, is_writable, has_word):
-    held = [Held(LOW, KEPT), *(Held(HIGH, each) for each in high)]
+    held = [Held("c", LOW, KEPT), *(Held(at, HIGH, it) for at, it in zip("ab", high, strict=False))]
 
     assert writable_ranges(DELETING, held, PARTITIONS, set(sealed)) == [HIGH] * is_writable
     assert ranges_without_word(KEPT, held) == ([] if has_word else [HIGH])
@@ -39,7 +40,7 @@ def test_each_range_needs_its_own_proof(high, sealed, is_writable, has_word):
 def test_the_word_of_an_earlier_deletion_does_not_count():
     back = table_undeleted(KEPT, "Back", "another", NOW)
     again = back.changed(status="DELETING", deletion=DELETING.deletion, revision=KEPT.revision + 2)
-    held = [Held(LOW, KEPT), Held(HIGH, KEPT)]
+    held = [Held("a", LOW, KEPT), Held("a", HIGH, KEPT)]
 
     assert writable_ranges(again, held, PARTITIONS, set())
     assert ranges_without_word(table_deleted(again), held)
