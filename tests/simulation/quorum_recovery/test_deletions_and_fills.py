@@ -10,6 +10,7 @@ from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
 from simulation.quorum_recovery.test_reconciliation import DEFINED, KEYS, SYSTEM
 from stator_node.engine.quorum_recovery.coordinator import Coordinator
 from stator_node.engine.quorum_recovery.requests import RecoveryRequests
+from stator_node.engine.supervisor.partition_words import NO_MAJORITY
 from stator_node.engine.transactions import fan_out
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 
@@ -52,7 +53,7 @@ async def miss_a_deletion(pool):
     await asyncio.sleep(1)
     with pool.missed_by_the_survivor_of(SYSTEM):
         await delete(pool)
-        await pool.ask("StatorPurgeTable", "Music")
+        await pool.ask("StatorPurgeTable", "Music", retry_if="purged yet")
         await asyncio.sleep(3)
         backups = await last_backups(pool)
     await pool.recover()
@@ -129,19 +130,16 @@ def lose(pool, nodes):
 def test_a_deletion_that_waits_for_lost_nodes_ends_as_its_status_advises(follow, lost):
     async def story(pool):
         await pool.create()
-        holders = pool.holders("Music")[:lost]
-        node_ids = [each.engine.host.node_id for each in holders]
-        lose(pool, holders)
+        lose(pool, pool.holders("Music")[:lost])
         await asyncio.sleep(6)
         await pool.ask("DeleteTable", "Music")
         await asyncio.sleep(25)
-        assert "its deletion waits" in str(await pool.client.command(pool.region, "status"))
+        assert NO_MAJORITY in str(await pool.client.command(pool.region, "status"))
 
         if lost == 2:
             assert await pool.recover()
         else:
-            for each in node_ids:
-                await pool.client.command(pool.region, "remove", node=each)
+            await pool.ask("StatorPurgeTable", "Music")
 
         await pool.until("'TableNames': []", "ListTables")
 
@@ -257,7 +255,7 @@ def test_a_deletion_waits_for_a_second_recovery_if_the_record_of_the_first_is_lo
             await pool.client.command(pool.region, "remove", node=only_id)
         await asyncio.sleep(20)
 
-        assert "its deletion waits" in str(await pool.client.command(pool.region, "status"))
+        assert "`stator purge`" in str(await pool.client.command(pool.region, "status"))
         await check_that_recovery_completes_the_commit(pool)
 
     follow(story, 9, kept_seconds=0)
