@@ -314,7 +314,7 @@ FIXES = {
         ],
     ),
     "collection-tears-a-transaction": Fix(
-        "serial|shows a wrong item",
+        "serial|shows a wrong item|a stream lacks a write",
         (*POOL, ">delete_primary_amid_locks", "no index", *NO_PERIOD),
         [
             (
