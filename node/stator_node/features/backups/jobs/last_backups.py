@@ -144,7 +144,8 @@ class LastBackups:
         if point is not None and (table := self._feeding(deleted)) is not None:
             counted = backup.recounted(point.note["backup"], self._context.life.statistics(table))
             if counted != point.note["backup"]:
-                await self._manager.change_note(name, point.note | {"backup": counted})
+                points = self._manager.shared.retained_points
+                await points.change_note(point, point.note | {"backup": counted})
 
     def _last_backup(self, table: Table) -> Backup | None:
         """Return the SYSTEM backup of the table's present deletion.

@@ -65,8 +65,8 @@ GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 class ArchiveManager:
     """The archive as the control role sees it. Whatever a call has confirmed is durable.
 
-    Only `until_whole` and `change_note` wait for the store. The others raise DynamoDBError within
-    a few seconds where partitions do not answer. Times are timestamps.
+    Only `until_whole` waits for the store. The others raise DynamoDBError within a few seconds
+    where partitions do not answer. Times are timestamps.
     """
 
     def __init__(
@@ -301,12 +301,6 @@ class ArchiveManager:
             elif timeline.ends_with_table and timeline.table.table_id not in kept:
                 self._record.change_timeline(name, days=0)
                 self._tidy(name)
-
-    async def change_note(self, name: str, note: dict[str, Any]) -> None:
-        """Replace the note of a whole point. Raises StoreFailed."""
-        point = replace(self.retained_points[name], note=note)
-        self._record.save_retained_point(point)
-        await self._points.verify(point)
 
     def status(self) -> dict[str, Any]:
         """Return {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from dataclasses import replace
+from typing import Any
 
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import OUTDATED_COPY, RetainedPoint
@@ -82,6 +83,12 @@ class RetainedPoints:
         if name in self._failed or name not in self._record.retained_points:
             raise NotRestorable(self._failed.get(name, f"{name} is no longer kept"))
         return self._record.retained_points[name]
+
+    async def change_note(self, point: RetainedPoint, note: dict[str, Any]) -> None:
+        """Replace the note of a whole point. Raises StoreFailed."""
+        point = replace(point, note=note)
+        self._record.save_retained_point(point)
+        await self.verify(point)
 
     async def verify(self, point: RetainedPoint) -> bool:
         """Record a waiting or whole point as the store has it: whole and with a copy, or failed.
