@@ -61,10 +61,7 @@ class PartitionWords:
         """
         if not (writable := self._writable(deleting, sealed)):
             return True
-        led = [
-            it.descriptor.range for it in self._view.leaders_of(deleting.identifier) if it.serves
-        ]
-        unled = list(gaps_between(led))
+        unled = list(gaps_between(self._served(deleting.identifier)))
         nodes = {
             voter.node_id
             for partition in self._partitions_in(deleting, writable)
@@ -102,7 +99,7 @@ class PartitionWords:
     async def check_purge(self, deleted: Table) -> None:
         """Raise ResourceInUseException while a purge would tear a transaction with another table.
 
-        A person's purge gives up only the partitions that cannot answer.
+        A person's purge gives up only the partitions that no leader serves.
         """
         now = asyncio.get_running_loop().time
         deadline = now() + PURGE_SECONDS
@@ -117,7 +114,7 @@ class PartitionWords:
             *map(self._awaited_by, self._partitions_in(deleted, lacking))
         )
         if None in answers:
-            return "a partition has not committed its deletion. Try again."
+            return "a partition has not said that its transactions have ended. Try again."
         awaited = {each for answer in answers for each in answer or ()} - {deleted.identifier}
         catalog = self._catalog
         names = {each.identifier: each.name for each in (*catalog.tables.values(), *catalog.kept())}
@@ -139,7 +136,8 @@ class PartitionWords:
             try:
                 answer = await fan_out.send(calls, code, ends, keys_body(ends), ANSWER_SECONDS)
             except DynamoDBError:
-                return []
+                served = self._served(partition.table_identifier)
+                return None if any(map(partition.range.overlaps, served)) else []
             awaited: list[int] | None = orjson.loads(answer)
             return awaited
         return None
@@ -154,6 +152,9 @@ class PartitionWords:
             return []
         partitions = self._view.map_of(deleted.identifier).partitions
         return deletion.writable_ranges(deleted, self._held(deleted), partitions, sealed)
+
+    def _served(self, identifier: int) -> list[HashRange]:
+        return [each.descriptor.range for each in self._view.leaders_of(identifier) if each.serves]
 
     def _held(self, table: Table) -> list[deletion.Held]:
         replicas = self._view.replicas_of(table.identifier)

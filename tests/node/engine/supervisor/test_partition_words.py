@@ -8,7 +8,7 @@ import contextlib
 import pytest
 
 from stator_core.engine.placement.types import MergePartitions
-from stator_core.errors import ResourceInUseException
+from stator_core.errors import ResourceInUseException, ServiceUnavailable
 from stator_core.evidence import NoEvidence
 from stator_core.features.global_tables.membership.deletion import StrongTableEnded
 from stator_core.model.evidence.purges import no_period, purge_requested
@@ -21,7 +21,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.supervisor.deleted_tables import DeletedTables
 from stator_node.engine.supervisor.partition_words import NO_LEADER, NO_MAJORITY, OPEN_TRANSACTION
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.transactions import recovery
+from stator_node.engine.transactions import fan_out, recovery
 from stator_node.engine.transactions.open_transactions import OpenTransactions
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.memory import MemoryItemStore
@@ -150,6 +150,42 @@ async def test_a_sealed_partition_names_the_table_that_its_lock_waits_for(cluste
             await purge(cluster, *cluster.catalog.kept())
 
     await until_gone(cluster, 2)
+
+
+@on_two_tables
+async def test_a_sealed_partition_expires_nothing(cluster):
+    expiring = {"Enabled": True, "AttributeName": "until"}
+    await cluster.execute("UpdateTimeToLive", TableName=AWAY, TimeToLiveSpecification=expiring)
+    await cluster.until(lambda: all(it.partitions[2].state.table.expires_by for it in cluster.pods))
+    item = {"pk": {"S": "b"}, "until": {"N": str(int(cluster.clock.now()) + 30)}}
+    await cluster.execute("PutItem", TableName=AWAY, Item=item)
+
+    def stored():
+        ends = (each.to_bytes(4) for each in (2, 3))
+        return len([*cluster.pods[0].store.cursor("items", *ends)])
+
+    async with answered_with_a_lock_left(cluster, 1):
+        async with without_leaders(cluster, 2):
+            await delete(cluster, AWAY)
+        await asyncio.sleep(40)
+
+        assert cluster.has_leader(2) and stored() == 1
+
+
+@on_two_tables
+async def test_a_purge_gives_up_no_leader_that_is_merely_slow(cluster, monkeypatch):
+    async def too_late(*_):
+        raise ServiceUnavailable("no answer in time")
+
+    async with answered_with_a_lock_left(cluster, 2):
+        await delete(cluster, HOME)
+        with monkeypatch.context() as slow:
+            slow.setattr(fan_out, "send", too_late)
+            with pytest.raises(ResourceInUseException, match="Try again"):
+                await purge(cluster, *cluster.catalog.kept())
+
+    await until_gone(cluster, 1)
+    assert await cluster.count(AWAY) == 1
 
 
 @on_two_tables
