@@ -23,15 +23,10 @@ STEP_SECONDS = 8  # until all processes agree on the time again
 async def last_states_outlive_recoveries(scene):
     run = scene.run
     for copy in [each for table in run.tables for each in table.deleted if each.has_recovery]:
-        if run.recoveries and not _is_name_reused(run, copy) and deleted.is_kept_whole(copy):
+        if run.recoveries and deleted.is_kept_whole(copy):
             await deleted.restore_last_state(scene, copy)
             run.counts["last state kept"] += 1
             run.allow_time()
-
-
-def _is_name_reused(run, copy):
-    later = run.tables[run.tables.index(copy.table) + 1 :]
-    return any(each.name == copy.table.name for each in later)
 
 
 async def streams_outlive_their_tables(scene, eventually):

@@ -47,6 +47,11 @@ async def _until_backed_up(run, copy):
         await asyncio.sleep(0.5)
 
 
+def _is_name_reused(run, copy):
+    later = run.tables[run.tables.index(copy.table) + 1 :]
+    return any(each.name == copy.table.name for each in later)
+
+
 async def restored_by_name(scene, source):
     """Return a deleted table's latest items. A refusal must offer that table as a choice."""
     if "store_seconds" in scene.run.plan.limits:
@@ -54,6 +59,8 @@ async def restored_by_name(scene, source):
     name = f"table{next(scene.run.numbers)}"
     body = {"SourceTableName": source.table.name, "UseLatestRestorableTime": True}
     body |= {"TargetTableName": name, "ClientToken": name}
+    if _is_name_reused(scene.run, source):
+        body["SourceTableId"] = source.table_id
     try:
         await scene.client.call(source.region, "StatorRestore", **body)
     except Refused as error:
