@@ -32,7 +32,7 @@ class ScriptedSystem:
     def let_another_claim(self):
         self.head = self.head.claimed("another", self.head.epoch, self.head.epoch + 1)
 
-    def has_majority(self):
+    def has_majority(self, _without=()):
         return True
 
     def grace_seconds(self):

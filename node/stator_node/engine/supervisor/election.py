@@ -178,7 +178,8 @@ class Election:
             if fitness.defers(view, lease):
                 return None
             fitness.disk.check()
-        if not self._client.has_majority():  # Its first write would fail, and waste a lease.
+        # `_take_over` drops the silent nodes. A first write that fails would waste a lease.
+        if not self._client.has_majority(view.nodes.keys() - {it.node_id for it in view.fresh()}):
             raise NotYet(f"most replicas of the system partition are silent; {self._silent()}")
         epoch = max(head.epoch, view.epoch) + 1
         recovered = await recoveries.finished(view, epoch)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -62,11 +62,12 @@ class SystemClient:
         self._calls = calls
         self.view = calls.view
 
-    def has_majority(self) -> bool:
+    def has_majority(self, without: Container[str] = ()) -> bool:
         """Return whether the links to a majority of the system partition's voters are up."""
         partition = self.view.partition_of(SYSTEM_IDENTIFIER, 0)
         voters = () if partition is None else partition.voters
-        return 2 * sum(self.view.links.is_up(each.node_id) for each in voters) > len(voters)
+        counted = (each.node_id for each in voters if each.node_id not in without)
+        return 2 * sum(map(self.view.links.is_up, counted)) > len(voters)
 
     def grace_seconds(self) -> float:
         """Return how much longer than usual an election and a commit take in a starved cluster."""

@@ -105,13 +105,23 @@ async def test_a_standby_claims_only_a_free_lease_with_an_epoch_above_all_that_n
 
 @in_virtual_time
 async def test_a_supervisor_claims_no_lease_while_it_could_not_write(led):
-    led.system.is_free, led.system.has_majority = True, lambda: False
+    led.system.is_free, led.system.has_majority = True, lambda *_: False
     leading = led.begin()
     await asyncio.sleep(0.5)
     assert "claim" not in led.system.asked
 
-    led.system.has_majority = lambda: True
+    led.system.has_majority = lambda *_: True
     assert (await leading).epoch == 2
+
+
+@in_virtual_time
+async def test_a_node_that_has_a_link_but_has_not_reported_counts_for_no_majority(led):
+    led.silent, led.leave = "bc", led.nodes.pop
+    led.system.is_free, led.system.has_majority = True, lambda without=(): len(without) < 2
+    led.begin()
+    await asyncio.sleep(0.5)
+
+    assert "claim" not in led.system.asked
 
 
 @in_virtual_time
