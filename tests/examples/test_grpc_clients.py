@@ -44,13 +44,12 @@ class Program:
 
     def run(self, port, *options, **environment):
         """Returns its exit code, its output and its errors."""
-        return run([*self.command, f"--address=127.0.0.1:{port}", *options], **environment)
+        return run([*self.command, f"--address=localhost:{port}", *options], **environment)
 
 
 def run(command, **environment):
     key = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
-    # Node warns of TLS to an address without a name.
-    others = {"PATH": os.environ["PATH"], "NODE_NO_WARNINGS": "1"}
+    others = {"PATH": os.environ["PATH"]}
     done = subprocess.run(
         command, env=key | others | environment, capture_output=True, text=True, check=False
     )
@@ -145,7 +144,7 @@ def test_it_signs_with_a_temporary_key_over_tls_through_nginx(program, start_wit
 
 def test_a_token_stands_in_for_the_key_under_its_roles_policies(program, start_stator, tmp_path):
     authority, issuer = Authority(tmp_path, "authority"), Issuer()
-    certificate, key = authority.sign("server")
+    certificate, key = authority.sign("server", dns="localhost")
     roles = {
         name: {"trust": trusting_token(), "policies": [f"AmazonDynamoDB{name}Access"]}
         for name in ("Full", "ReadOnly")

@@ -47,7 +47,7 @@ class Nginx(Server):
         super().__init__([program, "-p", str(folder), "-c", "nginx.conf"], folder, free_port())
         self.address = f"127.0.0.1:{self.port}"
         self.authority = Authority(folder, "proxy")
-        certificate, key = self.authority.sign("nginx")
+        certificate, key = self.authority.sign("nginx", dns="localhost")
         configuration = CONFIGURATION.format(
             servers=" ".join(f"server 127.0.0.1:{port};" for port in grpc_ports),
             port=self.port,
