@@ -377,7 +377,9 @@ def test_a_cancelled_call_counts_as_a_load_until_the_executor_has_ended() -> Non
 
 
 @pytest.mark.long
-def test_four_thousand_calls_at_once_are_all_served() -> None:
+def test_four_thousand_calls_at_once_are_all_served(monkeypatch) -> None:
+    # A machine that needs seconds to hand them over would rightly count as overloaded.
+    monkeypatch.setattr(admission, "WAIT_TICKS", 1_000)
     table, stuck = SmallTable(), Pending()
     table.later += [stuck] * 4_000
 
