@@ -37,6 +37,8 @@ def test_both_sides_log_the_remedy_once_and_it_works(pods):
     gateway = pods.start_gateway(awaited="/alive")  # It calls, and nobody calls it.
     for process in (gateway, old_node):
         wait_until_logged(process, CALLED_BY_TODAYS)
+    time.sleep(1)
+    assert gateway.health("/ready") != 200
     pods.nodes[ZONES[2]].kill()
     node = pods.start_node(ZONES[2], awaited="/started")
     wait_until_logged(node, CALLED_BY_RELEASE)
@@ -45,7 +47,6 @@ def test_both_sides_log_the_remedy_once_and_it_works(pods):
     time.sleep(3)  # Each side has tried again by now.
     assert node.written.count(CALLED_BY_RELEASE) == 1
     assert gateway.written.count(CALLED_BY_TODAYS) <= len(ZONES) + 1  # and the supervisor
-    assert gateway.health("/ready") != 200
     surely(client.put_item, TableName="Music", Item={"pk": {"S": "meanwhile"}})
 
     pods.end()

@@ -80,8 +80,7 @@ def test_every_change_comes_once_and_in_order_through_splits_and_lost_leaders(
     client.delete_table(TableName=TABLE)
     wait_for(lambda: TABLE not in client.list_tables()["TableNames"] or None, "no table")
     late = StreamReader(streams, arn)
-    surely(late.read_all)
-    assert len(late.finished) == 5
+    consume(late, lambda: len(late.finished) == 5)
     assert {each["eventID"] for each in late.records} == {r["eventID"] for r in consumer.records}
     client.close()
     streams.close()

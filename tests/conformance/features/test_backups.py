@@ -76,7 +76,11 @@ def test_a_backup_outlives_its_table_and_is_restored_with_its_indexes(server):
     client.delete_table(TableName=name)
     server.gone(name)
 
-    shown = client.describe_backup(BackupArn=arn)["BackupDescription"]
+    def whole():
+        found = client.describe_backup(BackupArn=arn)["BackupDescription"]
+        return None if found["BackupDetails"]["BackupStatus"] == "CREATING" else found
+
+    shown = blackbox.wait_for(whole, "the backup")
     no_units = {"ProvisionedThroughput": dict.fromkeys(UNITS, 0)}
     assert shown["BackupDetails"] == made | {"BackupStatus": "AVAILABLE"}
     assert shown["SourceTableDetails"]["TableId"] == source["TableId"]

@@ -5,6 +5,7 @@ An exception must be listed, with AWS's reason.
 """
 
 import re
+from functools import partial
 
 import pytest
 
@@ -268,6 +269,8 @@ def one(tmp_path_factory):
             lambda: "Error" in server.admin[THERE]("DescribeTable", TableName=NAME) or None,
             "the deletion",
         )
+        kept = partial(server.admin[THERE].surely, "StatorListDeletedTables")
+        wait_for(lambda: not kept()["DeletedTables"] or None, "the collection")
         yield server
 
 

@@ -99,7 +99,7 @@ async def test_it_is_given_up_half_filled_or_before_it_has_partitions(cluster, m
         await music.call("StatorCancelRestore", TableName=name)
     await music.ended()
 
-    assert list(music.tables) == list(cluster.view.tables) == ["Music"]
+    await music.until(lambda: list(music.tables) == list(cluster.view.tables) == ["Music"])
 
 
 @pytest.mark.long
