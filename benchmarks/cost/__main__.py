@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cost import callgrind, costs
-from harness.commits import COMPILED, import_path, tree_of
+from harness.commits import COMPILED, import_path, simulation_of, tree_of
 from harness.servers import ROOT
 from pages.performance_page import row
 
@@ -25,10 +25,11 @@ def main() -> None:
     options = parser.parse_args()
     own = COMPILED if options.compiled else ROOT
     with ThreadPoolExecutor() as threads:  # A count does not depend on what else runs.
-        now = threads.submit(count, own, options.case, KEPT / "now")
+        now = threads.submit(count, own, ROOT, options.case, KEPT / "now")
         before = {}
         if options.commit:
-            before = count(tree_of(options.commit), options.case, KEPT / "before")
+            trees = tree_of(options.commit), simulation_of(options.commit)
+            before = count(*trees, options.case, KEPT / "before")
     for cells in (costs.COLUMNS, *costs.rows(now.result(), before)):
         print(row(*cells))
     for request, cost in now.result().items() if options.functions else ():
@@ -37,8 +38,10 @@ def main() -> None:
             print(f"{instructions:10,}  {costs.python_name(function)[:88]}")
 
 
-def count(tree: Path, cases: Sequence[str], into: Path) -> dict[costs.Request, costs.Cost]:
-    path = [*import_path(tree), ROOT / "tests", ROOT / "benchmarks"]
+def count(
+    tree: Path, simulation: Path, cases: Sequence[str], into: Path
+) -> dict[costs.Request, costs.Cost]:
+    path = [*import_path(tree), simulation / "tests", simulation / "benchmarks"]
 
     def run(size: str) -> list[callgrind.Dump]:
         return callgrind.run("simulation.product.metered", [size, *cases], path, into / size)

@@ -28,6 +28,15 @@ def tree_of(commit: str | None) -> Path:
     return tree
 
 
+def simulation_of(commit: str) -> Path:
+    """Return a tree with a commit's tests and benchmarks. A simulation knows its own source."""
+    tree = CACHE / f"simulation-{_whole(commit)}"
+    if not tree.exists():
+        with _unpacked(commit, "tests", "benchmarks") as own:
+            own.rename(tree)
+    return tree
+
+
 def compiled_of(commit: str) -> Path:
     """Return a commit's compiled build. Its own `compiling` package makes it once, in minutes."""
     build = CACHE / f"compiled-{_whole(commit)}-{sys.implementation.cache_tag}"
