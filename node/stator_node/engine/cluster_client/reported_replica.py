@@ -53,9 +53,12 @@ class StreamReader(NamedTuple):
     oldest_unread: int | None
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(slots=True, kw_only=True)
 class ReplicaMembers:
-    """Each field is the member of that name. One that a node leaves out has its default."""
+    """Each field is the member of that name. One that a node leaves out has its default.
+
+    Nothing changes one. It is not frozen, because that would make each report dearer to read.
+    """
 
     # The description, whose changes every reader gets at once.
     descriptor: PartitionDescriptor
@@ -103,7 +106,7 @@ class ReplicaMembers:
     has_delivered: bool = True  # all changes, when it is frozen
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(kw_only=True)
 class ReportedReplica(ReplicaMembers):
     """`started_at` is when the node started, in epoch seconds by the receiver's clock.
 
@@ -226,7 +229,8 @@ def parse_replica(
 
     Raises ValueError, KeyError or TypeError for a malformed one.
     """
-    members = {name: value for name, value in received.items() if name in MEMBERS}
+    # Python finds a keyword argument quickly only by an interned name, which JSON's are not.
+    members = {name: received[name] for name in MEMBERS if name in received}
     for name, read in _READERS.items():
         if (value := members.get(name)) is None:
             continue
