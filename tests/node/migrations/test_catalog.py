@@ -27,7 +27,8 @@ def test_living_and_deleted_tables_are_stored_in_version_2():
     store = store_with(contents)
     before = Catalog(store)
 
-    control_records.migrate(store)
+    for operations in catalog.changes(store):
+        store.write(operations, sync=True)
 
     for key in contents:
         stored = orjson.loads(item_format.payload_of(key, store.get_from("meta", key)))
@@ -51,5 +52,5 @@ def test_records_and_all_later_saves_are_above_every_migrated_copy():
 
     migrated = Catalog(store)
     record = migrated.tables["Music"]
-    migrated.remove("Music")
+    migrated.remove_deleted(migrated.save_deleted(record))
     assert catalog.MIGRATED_REVISIONS < record.revision < Catalog(store).save(record).revision

@@ -46,11 +46,11 @@ FIXES = {
         "Ready is not true",
         ("no own storage", "edit>rewind@"),
         (
-            "tables/revisions.py",
+            "stator_operator/tables/revisions.py",
             "(entry.object_uid, entry.generation) != (table.uid, table.generation)",
             "entry.object_uid != table.uid or entry.generation < table.generation",
         ),
-        ("tables/revisions.py", "holder.digest == table.digest and ", ""),
+        ("stator_operator/tables/revisions.py", "holder.digest == table.digest and ", ""),
     ),
     "rewind-gives-up-needed-nodes": _fix(
         "a node that a partition needs is given up",

@@ -356,7 +356,7 @@ FIXES = {
         "a recovered table has a wrong item",
         (*POOL, "expiring items", *_missed("time to live")),
         [
-            ("feeds/cluster_expiries.py", "if self.hosted.state.is_unconfirmed:", "if False:"),
+            ("feeds/cluster_expiries.py", "if self.hosted.state.is_unconfirmed or", "if"),
             ("quorum_recovery/catalog.py", "if expires_by := table.expires_by:", "if False:"),
         ],
     ),
@@ -392,7 +392,8 @@ def edited_files(fix):
     """Return the texts without the fix, by their paths below the root."""
     texts = {}
     for ending, old, new in fix.edits:
-        (path,) = (each for package in PACKAGES for each in (ROOT / package).rglob(ending))
+        found = (each for it in PACKAGES for each in (ROOT / it).rglob(ending.split("/")[-1]))
+        (path,) = (each for each in found if each.match(ending))
         text = texts.get(name := path.relative_to(ROOT)) or path.read_text()
         assert text.count(old) == 1, f"{name} must contain this once: {old}"
         texts[name] = text.replace(old, new)

@@ -5,10 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stator_core.model.formats.change_format import change_key
-from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS
-from support.encryption.keyed_folder import OWN, OWN_KEY, WRITES, Folder
+from support.encryption.keyed_folder import OWN, OWN_KEY, WRITES, Folder, forget
 from support.virtual_hosts import run
 
 
@@ -41,7 +40,7 @@ def test_a_deleted_table_s_keys_go_with_its_last_entry_once_that_is_durable(fami
     folder.store.write([(*each[:2], None) for each in WRITES], sync=True)
     assert rings_left() == {3, 4, 9}
     folder.store.write([(family, key, b"left")], sync=True)
-    Catalog(folder.store).remove("Own")
+    forget(folder.store, OWN)
     folder.start()
     assert (rings_left(), folder.store.get_from(family, key)) == ({3, 9}, b"left")
 

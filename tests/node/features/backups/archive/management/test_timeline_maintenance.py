@@ -44,6 +44,7 @@ class Timeline:
 
     def __init__(self, monkeypatch):
         self.days = self.jump = 0.0
+        self.deleted = {}
         self.tables, self.alone, self.waiting, self.whole = {"Music": TABLE}, True, [], []
         self.record, self.archive, self.needed = (
             ArchiveRecord(MemoryItemStore()),

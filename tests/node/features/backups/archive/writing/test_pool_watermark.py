@@ -87,8 +87,8 @@ async def test_idle_timelines_take_turns_while_changed_and_locked_ones_are_asked
 
     def work(name, *, is_fed=True, days=1, moved=0):
         times = {"asked_at": 0, "covered_at": 5, "moved_at": moved, "moved": moved}
-        kept = SimpleNamespace(days=days)
-        return SimpleNamespace(name=name, table=lambda: is_fed, kept=kept, partitions=50, **times)
+        fed = {"has_recovery_by_name": lambda: bool(is_fed and days)}
+        return SimpleNamespace(name=name, partitions=50, **fed, **times)
 
     async def store_idle_covers(timelines, above):
         asked.append((round(it.clock.monotonic()), "".join(sorted(timelines)), above))
@@ -117,7 +117,7 @@ async def test_a_round_that_had_nothing_to_ask_does_not_delay_the_next():
     watermark.advance()
     await asyncio.sleep(0.1)
     times = {"asked_at": 0, "covered_at": 0, "moved_at": 0, "moved": 0}
-    works["a"] = SimpleNamespace(name="a", table=object, kept=SimpleNamespace(days=1), **times)
+    works["a"] = SimpleNamespace(name="a", has_recovery_by_name=lambda: True, **times)
     watermark.advance()
     await asyncio.sleep(0.1)
     running.cancel()
