@@ -245,7 +245,8 @@ def test_the_python_client_counts_once_though_a_new_session_resends(own_server, 
         BlockingClient(relay.address, tls=trusted(own_server), credentials=sessions.pop) as client,
     ):
         client.delete_item(**item("blue"))
-        time.sleep(FRESH_SECONDS - 2.5)  # They are stale by the time that the client resends.
+        # They are stale at the resend: three seconds after a heartbeat, which comes each second.
+        time.sleep(FRESH_SECONDS - 1.5)
         relay.lose_answers()
 
         assert client.update_item(**increment("teams", "blue"))["Attributes"] == {"n": {"N": "1"}}
