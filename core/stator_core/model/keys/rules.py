@@ -110,7 +110,7 @@ def check_item_key(table: Table, item: Item, *, for_indexes: bool = True) -> Non
                 f"expected: {attribute.type} actual: {type_of(value)}"
             )
         check_key_value(attribute, value, attribute is table.hash_key)
-    if table.indexes and for_indexes:
+    if table.binding_indexes and for_indexes:
         check_index_keys(table, item)
 
 
@@ -138,9 +138,9 @@ def check_index_keys(table: Table, item: Item) -> None:
     name.
     """
     try:
-        _check_index_keys(table.indexes, item)
+        _check_index_keys(table.binding_indexes, item)
     except ValidationException:
-        _check_index_keys(sorted(table.indexes, key=_rank), item)
+        _check_index_keys(sorted(table.binding_indexes, key=_rank), item)
         raise
 
 
@@ -178,7 +178,7 @@ def _check_for_search(index: Index, item: Item, before: Item) -> None:
 
 def check_given_index_keys(table: Table, given: Item) -> None:
     """Check an UpdateItem's own values for index keys. DynamoDB does so before the condition."""
-    for index in sorted(table.indexes, key=_rank):
+    for index in sorted(table.binding_indexes, key=_rank):
         for attribute in index.key_schema.attributes:
             value = given.get(attribute.name)
             if value is None:
@@ -195,7 +195,7 @@ def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> 
     The others may be what no index takes: the item may be older than the index.
     """
     before = before or {}
-    for index in table.indexes:
+    for index in table.binding_indexes:
         changed = False
         for attribute in index.key_schema.attributes:
             value = after.get(attribute.name)

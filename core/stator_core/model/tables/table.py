@@ -277,6 +277,8 @@ class Table(Record):
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
+    # Those that a write must fit. A copy may have a DELETING one when clients see it no more.
+    binding_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
     global_secondary_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
     vector_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
     index_key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
@@ -313,10 +315,13 @@ class Table(Record):
         others = self.global_indexes
         set_derived(self, "global_secondary_indexes", tuple(it for it in others if not it.vector))
         set_derived(self, "vector_indexes", tuple(it for it in others if it.vector))
-        index_key_names = [each.name for it in self.indexes for each in it.defined_attributes]
-        set_derived(self, "index_key_names", tuple(index_key_names))
+        binding = tuple(it for it in self.indexes if it.status != "DELETING")
+        set_derived(self, "binding_indexes", binding)
+        bound_names = [each.name for it in binding for each in it.defined_attributes]
+        set_derived(self, "index_key_names", tuple(bound_names))
+        key_names = [each.name for it in self.indexes for each in it.defined_attributes]
         vector_names = [it.vector.attribute for it in others if it.vector]
-        set_derived(self, "indexed_names", (*index_key_names, *vector_names))
+        set_derived(self, "indexed_names", (*key_names, *vector_names))
         set_derived(self, "names_by_index", tuple(map(_names_in, self.indexes)))
         set_derived(self, "names_in_indexes", frozenset().union(*self.names_by_index))
         set_derived(self, "key_attributes", self.key_schema.attributes)

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.model.keys.rules import (
     can_be_indexed,
+    check_given_index_keys,
     check_index_keys,
     check_item_key,
     check_key,
@@ -130,6 +133,19 @@ def test_of_several_broken_indexes_the_first_by_name_is_told() -> None:
     assert message_of(check_item_key, INDEXED, item) == (
         INVALID + "Type mismatch for Index Key g Expected: S Actual: N IndexName: g"
     )
+
+
+def test_an_index_that_is_being_deleted_refuses_nothing() -> None:
+    """A copy may still have it when clients are told that it is gone."""
+    first, other = INDEXED.global_indexes
+    leaving = INDEXED.changed(global_indexes=(replace(first, status="DELETING"), other))
+    item = {"h": S_A, "r": S_A, "g": {"N": "1"}}
+
+    check_item_key(leaving, item)
+    check_given_index_keys(leaving, item)
+    check_updated_index_keys(leaving, None, item)
+    assert "g" not in leaving.index_key_names
+    assert "IndexName: many" in message_of(check_item_key, leaving, item | {"a0": {"N": "1"}})
 
 
 def test_an_item_may_lack_index_keys() -> None:
