@@ -121,7 +121,7 @@ class Pods:
         return "--seeds=" + ",".join(f"{self._address}:{port}" for port in self.ports.values())
 
     def start_supervisor(self, *more: str, awaited: str = "/ready") -> Process:
-        if self.needs_birth and len(self.nodes) == len(ZONES):
+        if self.needs_birth and len(self.nodes) >= len(ZONES):
             init(self.node_seeds, *self.options)
             self.needs_birth = False
         words = ("supervisor", f"--folder={self._folder / 'steering'}", self.node_seeds, *more)
