@@ -31,9 +31,10 @@ def test_runs_are_rich_enough_to_prove_something(clean_run):
 
 
 def no_epoch_check(patch):
-    def written(self, epoch, revision, *, of_account):
-        changed = revision if of_account else self.account_revision
-        return replace(self, epoch=epoch, revision=revision, account_revision=changed)
+    honest = Head.written
+
+    def written(self, epoch, revision, **kinds):
+        return honest(replace(self, epoch=epoch, revision=revision - 1), epoch, revision, **kinds)
 
     patch.setattr(Head, "written", written)
     return "turns", "has written|not linearizable|differ in|is lost|is there|given twice"
