@@ -35,6 +35,7 @@ class Cause(Enum):
     OBJECT_STORE_FAILING = "ObjectStoreFailing"
     SUPERVISOR_RESIGNED = "SupervisorResigned"
     VOLUME_REWOUND = "VolumeRewound"
+    VOLUME_SEALED = "VolumeSealed"
     VOLUME_SUPERSEDED = "VolumeSuperseded"
 
 

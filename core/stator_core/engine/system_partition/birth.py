@@ -17,7 +17,8 @@ from typing import Final
 from xxhash import xxh3_64_hexdigest
 
 REPLICAS: Final = 3
-_INCARNATION: Final = re.compile(r"[0-9]{8}T[0-9]{6}\.[0-9]{3}Z-[0-9a-f]{16}")
+_OWN_PART: Final = r"[0-9]{8}T[0-9]{6}\.[0-9]{3}Z-[0-9a-f]{16}"
+_INCARNATION: Final = re.compile(rf"{_OWN_PART}(\+{_OWN_PART})?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +45,20 @@ def new_incarnation(now: float, random_hex: str, predecessor: str = "") -> str:
         born = datetime.strptime(predecessor.partition("-")[0], "%Y%m%dT%H%M%S.%f%z")
         moment = max(moment, born + timedelta(milliseconds=1))
     return f"{moment:%Y%m%dT%H%M%S}.{moment.microsecond // 1000:03}Z-{random_hex[-16:]}"
+
+
+def successor_of(predecessor: str, now: float, random_hex: str) -> str:
+    """Return a fresh incarnation that is to take over the data of another, and names that."""
+    return f"{new_incarnation(now, random_hex, predecessor)}+{own_part(predecessor)}"
+
+
+def own_part(incarnation: str) -> str:
+    return incarnation.partition("+")[0]
+
+
+def predecessor_of(incarnation: str) -> str:
+    """Return the `own_part` of the incarnation whose data it takes over, or nothing."""
+    return incarnation.partition("+")[2]
 
 
 def incarnation_of_migrated(cluster_id: str) -> str:

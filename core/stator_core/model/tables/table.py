@@ -270,6 +270,9 @@ class Table(Record):
     triggers: tuple[TableTrigger, ...] = ()
     deletion: Deletion | None = None
     undeletion: Undeletion | None = None
+    # The TableId of the table that it stands in for. That one may have had later items or settings,
+    # so nothing that deleted or sent there goes on here unasked.
+    replaces: str | None = None
     # Given by the catalog at each save, from the pool's one counter: see `revisions.py`.
     # Descriptions that say the same are equal, whatever their revisions.
     revision: int = field(default=0, compare=False)

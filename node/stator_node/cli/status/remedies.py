@@ -41,6 +41,7 @@ _OF_CAUSES: Final = {
     "named, check that pod's network.",
     Cause.SUPERVISOR_RESIGNED: "Fix what that supervisor names, or delete its pod.",
     Cause.VOLUME_REWOUND: "Replace the volume, recover, or restore from the archive.",
+    Cause.VOLUME_SEALED: "Run `stator recover`, which says what the recovery waits for.",
     Cause.VOLUME_SUPERSEDED: "Replace the volume, or stop the later pool and recover from it.",
 }
 _PROBLEMS: Final = {
