@@ -39,6 +39,11 @@ class ClusterFile:
     nodes: dict[str, Place] = field(default_factory=dict)
     tls: TlsFiles | None = None  # whoever speaks to them needs a certificate, too
     excluded: list[str] = field(default_factory=list)  # the nodes that must not be started
+    aside: dict[str, Place] = field(default_factory=dict)  # further pods, by directory
+
+    def addresses(self) -> list[tuple[str, int]]:
+        """Return where the storage processes listen, also those of other incarnations."""
+        return [(place.host, place.port) for place in (*self.nodes.values(), *self.aside.values())]
 
 
 def write(control: Path, content: ClusterFile) -> None:
@@ -62,6 +67,7 @@ def read(control: Path) -> ClusterFile:
             {str(zone): _place(place) for zone, place in members["nodes"].items()},
             _tls(members.get("tls")),
             [str(node_id) for node_id in members.get("excluded", ())],
+            {str(name): _place(place) for name, place in members.get("aside", {}).items()},
         )
     except FileNotFoundError:
         raise ClusterFileRefused(
