@@ -168,6 +168,7 @@ class PlannedCluster:
                 is_unfit=machine.hangs,
                 has_unfit_disk=machine.hangs,
                 has_hanging_disk=machine.hangs,
+                is_leaving=machine.is_draining,
             )
             for node_id, machine in self.machines.items()
         )

@@ -30,6 +30,7 @@ from stator_core.engine.placement.splits import (
 )
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
+    COPIES,
     CreatePartition,
     Decision,
     Observation,
@@ -93,7 +94,8 @@ def decide(specification: Specification, observation: Observation, now: float) -
     replicas.balance(partitions)
     for node in view.nodes.values():
         tables.remove(node)
-    decision = ledger.decision(lacks_copies=any(lacking.values()) or _has_unled_hashes(view))
+    lacks_copies = view.table_copies < COPIES or any(lacking.values()) or _has_unled_hashes(view)
+    decision = ledger.decision(lacks_copies=lacks_copies)
     return replace(decision, unsplittable=tuple(unsplittable_keys(partitions, view)))
 
 

@@ -55,8 +55,8 @@ class Receivers:
                     self.fewest[zone] = min(count(node.node_id) for node in free)
             self._free[zone] = free
 
-    def free_outside(self, zones: Container[str | None]) -> list[Node]:
+    def free_outside(self, zones: Container[str]) -> list[Node]:
         return [node for zone, free in self._free.items() if zone not in zones for node in free]
 
-    def is_any_busy_outside(self, zones: Container[str | None]) -> bool:
+    def is_any_busy_outside(self, zones: Container[str]) -> bool:
         return any(zone not in zones for zone in self._busy_zones)

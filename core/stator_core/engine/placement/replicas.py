@@ -23,6 +23,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from stator_core.engine.partitions.descriptor import Replica
+from stator_core.engine.placement.copies import copies_per_zone
 from stator_core.engine.placement.leaders import successors, transfer_from
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.receivers import Receivers, is_open
@@ -247,9 +248,7 @@ class ReplicaRules:
                 self._note_unplaced(partition, purpose, taken)
         return None
 
-    def _note_unplaced(
-        self, partition: Partition, purpose: Purpose, taken: set[str | None]
-    ) -> None:
+    def _note_unplaced(self, partition: Partition, purpose: Purpose, taken: set[str]) -> None:
         descriptor, full = partition.descriptor, self.view.configuration.full_fraction
         others = (
             node
@@ -262,13 +261,13 @@ class ReplicaRules:
                 Unplaced(identifier, "repair" if is_repair else "drain", nodes)
             )
 
-    def _taken(self, partition: Partition, victims: list[Replica | None]) -> set[str | None]:
+    def _taken(self, partition: Partition, victims: list[Replica | None]) -> set[str]:
         """Return the zones that the new replica cannot go to, whichever voter it replaces."""
         table = self.view.table_of(partition)
-        if table is None or not self.view.is_zone_strict(table.replication):
+        if table is None:
             return set()
-        voters = partition.descriptor.voters
-        return {self.view.zone_of(voter.node_id) for voter in voters if voter not in victims}
+        staying = tuple(voter for voter in partition.descriptor.voters if voter not in victims)
+        return self.view.full_zones(table.replication, self.view.zone_use(staying))
 
     def _has_better_place(self, partition: Partition, purpose: Purpose, swap: Swap) -> bool:
         """Return whether to wait for a busy node that is fit, or in a zone with fewer copies."""
@@ -456,8 +455,8 @@ class ReplicaRules:
             case Purpose.MISSING:
                 return []
             case Purpose.ZONE:
-                zones = view.zone_use(voters)
-                return [each for each in voters if zones[view.zone_of(each.node_id) or ""] > 1]
+                zones, share = view.zone_use(voters), copies_per_zone(len(voters))
+                return [each for each in voters if zones[view.zone_of(each.node_id) or ""] > share]
             case Purpose.DRAIN:
                 return self._in_state(voters, NodeState.DRAINING)
             case Purpose.SPACE:
@@ -486,7 +485,11 @@ class ReplicaRules:
     ) -> bool:
         table = self.view.table_of(partition)
         used = zones.get(node.zone, 0)
-        if table is not None and self.view.is_zone_strict(table.replication) and used:
+        if (
+            used
+            and table is not None
+            and node.zone in self.view.full_zones(table.replication, zones)
+        ):
             return False
         left = zones.get(self.view.zone_of(victim.node_id) or "", 0) if victim is not None else 0
         if purpose is Purpose.ZONE:

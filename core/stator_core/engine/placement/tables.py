@@ -157,7 +157,7 @@ class TableRules:
 
     def _note_unplaced(self, table: TableSpecification, chosen: list[Node]) -> None:
         view = self.view
-        taken = {node.zone for node in chosen if view.is_zone_strict(table.replication)}
+        taken = view.full_zones(table.replication, Counter(node.zone for node in chosen))
         others = (node for node in view.nodes.values() if node.zone not in taken)
         if nodes := self.ledger.without_space(others, 0, view.configuration.filled_fraction_max):
             self.ledger.unplaced.add(Unplaced(table.identifier, "creation", nodes))
@@ -173,7 +173,6 @@ class TableRules:
         a partition of two replicas survives no loss.
         """
         limits, view = self.view.configuration, self.view
-        strict = view.is_zone_strict(table.replication)
         zones: Counter[str] = Counter()
         chosen: list[Node] = []
         open_nodes = [
@@ -191,7 +190,8 @@ class TableRules:
             return node.state is NodeState.ALIVE or (view.is_awaited(node) and not zones[node.zone])
 
         while len(chosen) < table.replication:
-            fitting = [n for n in open_nodes if not (zones[n.zone] and (strict or n in chosen))]
+            full = view.full_zones(table.replication, zones)
+            fitting = [n for n in open_nodes if n.zone not in full and n not in chosen]
             if not fitting:
                 break
             fitting = list(filter(is_wanted, fitting)) or fitting

@@ -32,6 +32,7 @@ from stator_core.evidence import Evidence
 from stator_core.limits import PARTITION_READ_UNITS_PER_SECOND, PARTITION_WRITE_UNITS_PER_SECOND
 from stator_core.model.keys.bounds import Bound
 
+COPIES: Final = 3  # DynamoDB's: one in each of three zones
 GIBIBYTE: Final = 1_073_741_824
 WATCHED_SPLIT_REST_SECONDS: Final = 20.0  # two windows of traffic
 
@@ -67,6 +68,9 @@ class Node:
     lacks_store: bool = False  # It reports that its requests to the object store fail.
     # The nodes that have reached the object store while this one has tried in vain.
     peers_with_store: frozenset[str] = frozenset()
+    is_leaving: bool = (
+        False  # It was asked to drain. Unlike DRAINING, this lasts while it is silent.
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +129,7 @@ class ReplicaReport:
 class TableSpecification:
     """A table as the planner needs it.
 
+    `replication`: its number of voters, which `copies.py` adapts to the pool.
     `tokens_start` is set for the system table. Its first partition is split only there, when the
     client tokens above make it hot, and is never merged.
     `has_shards`: it has or recently had a stream, or has a trigger. Then no partitions merge, since
@@ -136,7 +141,7 @@ class TableSpecification:
     name: str
     identifier: int
     status: Literal["CREATING", "ACTIVE", "UPDATING", "DELETING"] = "ACTIVE"
-    replication: int = 3
+    replication: int = COPIES
     tokens_start: int | None = None
     has_shards: bool = False
     partitions_on_creation: int = 1  # 0: none is made yet

@@ -10,10 +10,12 @@ leader or range of any other.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 
 from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor, Replica
 from stator_core.engine.partitions.map import PartitionMap, PartitionReport, from_reports
+from stator_core.engine.placement.copies import copies_per_zone, system_copies, table_copies
 from stator_core.engine.placement.readiness import is_too_wide
 from stator_core.engine.placement.types import (
     InFlight,
@@ -119,8 +121,6 @@ class ClusterView:
         self.now = now
         nodes = sorted(observation.nodes, key=lambda node: node.node_id)
         self.nodes = {node.node_id: node for node in nodes}
-        self.tables = {table.identifier: table for table in specification.tables}
-        assert len(self.tables) == len(specification.tables), "two tables of one identifier"
         self.reports = sorted(
             (report for report in observation.replicas if self._is_heard(report)),
             key=lambda report: (report.descriptor.partition_id, report.node_id),
@@ -136,6 +136,11 @@ class ClusterView:
             if node.state is NodeState.ALIVE or self.is_awaited(node)
         )
         self.partitions = self._sorted_by_partition()
+        system = self._system_partition(specification)
+        self.table_copies = table_copies(nodes, system)
+        self._system_copies = system_copies(nodes, system)
+        self.tables = {table.identifier: self._with_copies(table) for table in specification.tables}
+        assert len(self.tables) == len(specification.tables), "two tables of one identifier"
         self.maps = self._led_maps()
         self.led = self._led()
         # Each partition's traffic as a fraction of the rate that splits it. Reads and writes add
@@ -146,6 +151,21 @@ class ClusterView:
         for each in self.led.values():
             if (is_recent := each.range_since > since) or self.is_always_spread(each):
                 self.halves.add(each, is_recent=is_recent)
+
+    def _system_partition(self, specification: Specification) -> PartitionDescriptor | None:
+        identifiers = {table.identifier for table in specification.tables if table.tokens_start}
+        for partition in self.partitions.values():
+            descriptor = partition.descriptor
+            if descriptor.table_identifier in identifiers and descriptor.range.start == 0:
+                return descriptor
+        return None
+
+    def _with_copies(self, table: TableSpecification) -> TableSpecification:
+        if table.tokens_start:
+            return replace(table, replication=self._system_copies)
+        if table.replication > self.table_copies:
+            return replace(table, replication=self.table_copies)
+        return table
 
     def _heat_of(self, partition: Partition) -> float:
         limits, table = self.configuration, self.table_of(partition)
@@ -288,8 +308,14 @@ class ClusterView:
         return silent and not self.is_lost(node.node_id)
 
     def is_zone_strict(self, replication: int) -> bool:
-        """Return whether there are enough zones to give each replica its own."""
-        return len(self.zones_in_service) >= replication
+        """Return whether there are enough zones that none needs more than its share."""
+        return len(self.zones_in_service) * copies_per_zone(replication) >= replication
+
+    def full_zones(self, replication: int, zones: Mapping[str, int]) -> set[str]:
+        """Return the zones that may get no further voter. `zones` counts those that stay."""
+        if not self.is_zone_strict(replication):
+            return set()
+        return {zone for zone, count in zones.items() if count >= copies_per_zone(replication)}
 
     def zone_use(self, replicas: tuple[Replica, ...]) -> Counter[str]:
         zones = (self.zone_of(replica.node_id) for replica in replicas)

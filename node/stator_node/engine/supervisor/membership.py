@@ -116,6 +116,7 @@ class Membership:
             has_hanging_disk=node.has_hanging_disk,
             lacks_store=node.lacks_store,
             peers_with_store=self.peers_with_store.get(node.node_id, frozenset()),
+            is_leaving=node.node_id in self.draining,
         )
 
     def _state_of(self, node: NodeView) -> NodeState:
