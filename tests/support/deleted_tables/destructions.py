@@ -116,7 +116,7 @@ GUARDED = {
         ("archive_manager drop_point", "table_backups drop"),
         (
             *("archive_manager release", "retained_points remove"),
-            "record_recovery _compare_retained_points",
+            *("finding _check", "management/record remove_retained_point"),
         ),
     ),
     "object or volume": Guarded(

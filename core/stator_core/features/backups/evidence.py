@@ -94,14 +94,18 @@ class ManagerRecord(Protocol):
     def wary_seconds(self) -> float: ...
     @property
     def unpinned(self) -> Container[str]: ...
+    @property
+    def spared_owners(self) -> Container[str]: ...
 
 
-def _is_current(record: ManagerRecord) -> bool:
-    """Return whether the record can be trusted to know everything that is still needed.
+def _may_remove(record: ManagerRecord, *prefixes: str) -> bool:
+    """Return whether the record decides what is still needed of these objects.
 
-    That is not so if it was rewound, or if the manager of a copy of the data has got ahead of it.
+    It does not while it is being read from the store, or if the manager of a copy of the data has
+    got ahead of it. Nor does it for inherited objects, until they are the pool's own.
     """
-    return not record.is_lost and not record.wary_seconds
+    is_spared = any(objects.owner_in(each) in record.spared_owners for each in prefixes)
+    return not (record.is_lost or record.wary_seconds or is_spared)
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +131,7 @@ def outside_windows(
 ) -> OutsideWindows | None:
     times = tuple(kept)
     prefixes = objects.data_of(timeline), *(() if times else (objects.TIMELINES + timeline,))
-    return OutsideWindows(prefixes, timeline, times) if _is_current(record) else None
+    return OutsideWindows(prefixes, timeline, times) if _may_remove(record, *prefixes) else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +142,8 @@ class PointReleased(ObjectEvidence):
 
 
 def point_released(record: ManagerRecord, copy: str) -> PointReleased | None:
-    return PointReleased((copy,)) if _is_current(record) and copy in record.unpinned else None
+    is_released = copy in record.unpinned and _may_remove(record, copy)
+    return PointReleased((copy,)) if is_released else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,4 +158,4 @@ def object_superseded(record: ManagerRecord, *prefixes: str) -> ObjectSuperseded
 
     Call it only once the store has confirmed the later objects.
     """
-    return ObjectSuperseded(prefixes) if _is_current(record) else None
+    return ObjectSuperseded(prefixes) if _may_remove(record, *prefixes) else None

@@ -22,8 +22,9 @@ SYSTEM, USER = (
 )
 
 
-def record(is_lost=False, wary_seconds=0):
-    return SimpleNamespace(is_lost=is_lost, wary_seconds=wary_seconds, unpinned={"pins/o/a"})
+def record(is_lost=False, wary_seconds=0, spared=()):
+    state = {"is_lost": is_lost, "wary_seconds": wary_seconds, "spared_owners": spared}
+    return SimpleNamespace(**state, unpinned={"pins/o/a"})
 
 
 def test_no_job_releases_a_backup():
@@ -45,7 +46,14 @@ def test_only_a_system_backup_that_was_never_whole_is_given_up():
 
 
 @pytest.mark.parametrize(
-    "state, holds", [({}, True), ({"is_lost": True}, False), ({"wary_seconds": 1}, False)]
+    "state, holds",
+    [
+        ({}, True),
+        ({"is_lost": True}, False),
+        ({"wary_seconds": 1}, False),
+        ({"spared": ["o"]}, False),
+        ({"spared": ["p"]}, True),
+    ],
 )
 def test_a_record_that_may_be_outdated_is_no_evidence(state, holds):
     assert bool(evidence.outside_windows(record(**state), "o/l", [])) == holds

@@ -22,7 +22,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline, owner_of
 from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.model.formats.object_format import Entry, encode, read
 from stator_core.model.tables import table
@@ -39,6 +39,11 @@ class Slice(NamedTuple):
     end: bytes
     items: int
     size: int
+
+
+def owner_in(name: str) -> str:
+    """Return the owner of an object, or of all objects under a prefix."""
+    return name.split("/")[1]
 
 
 def claims_of(owner: str) -> str:
@@ -79,7 +84,7 @@ def base_name(timeline: str, began: int, ended: int) -> str:
 
 
 def retained_point_name(point: RetainedPoint) -> str:
-    return f"{RETAINED_POINTS}{point.moment.timeline.partition('/')[0]}/{point.name}"
+    return f"{RETAINED_POINTS}{owner_of(point.moment.timeline)}/{point.name}"
 
 
 def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:

@@ -14,7 +14,7 @@ from stator_core.features.backups.archive.unsure_times import Spans
 from stator_core.model.tables.table import Table
 from stator_core.records import Record
 
-# In the note of a retained point whose copy in the store lacks its owner.
+# In the note of a retained point whose copy in the store is missing, or lacks its owner.
 OUTDATED_COPY: Final = "outdated_copy"
 
 
@@ -37,6 +37,10 @@ class Window(NamedTuple):
     days: int
     unsure: Spans = ()
     present: int = 0
+
+
+def owner_of(timeline: str) -> str:
+    return timeline.partition("/")[0]
 
 
 def beside(window: Window, present: Window | None) -> Window | None:

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import has_all_hashes
 from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
+from stator_core.features.backups.archive.timelines import owner_of
 from stator_core.features.backups.evidence import object_superseded
 from stator_node import maintenance
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
@@ -107,7 +108,7 @@ class Compaction:
         is_any_left = names or any(timeline not in settled for timeline in stored)
         others = await self._others(settled) if is_any_left else []
         for timeline in others:
-            await write_missing_segments(shared.archive, shared.bundles(), timeline)
+            await write_missing_segments(shared.archive, shared.bundles(timeline), timeline)
         await self._store_watermark(stored, settled)
         for timeline in settled.keys() & self._works.keys():
             self._works[timeline].confirm_covers(settled[timeline])
@@ -132,6 +133,7 @@ class Compaction:
         return [
             timeline
             for timeline in dict.fromkeys([*stored, *record.timelines])
+            if owner_of(timeline) == record.owner
             if timeline not in settled and timeline not in self._ended
             if timeline not in record.timelines or record.timelines[timeline].days
         ]

@@ -1,6 +1,7 @@
 """The archive manager's durable state, in the family "meta" beside the catalog. Version 1.
 
-    archive/owner        the owner, and whether timelines and retained points are still to be found
+    archive/owner        the owner, and whether timelines and retained points are still to be found.
+                         Optionally the `former` owners that it has inherited, and `spares_former`
     archive/claims       the last claim of each recent run, how long removal still waits,
                          and optionally `is_shared` and `home`
     archive/lines/TIMELINE   a `TimelineRecord`
@@ -14,6 +15,7 @@ StorageFailed where the disk refuses.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -21,7 +23,7 @@ import orjson
 
 from stator_core import records
 from stator_core.features.backups.archive.objects import RETAINED_POINTS, retained_point_name
-from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, owner_of
 from stator_core.features.backups.archive.unsure_times import Spans, Unsure
 from stator_core.model.formats import item_format
 from stator_core.model.tables import table
@@ -70,6 +72,8 @@ class ArchiveRecord:
         self._store = store
         self.owner = ""
         self.is_lost = False
+        self.former_owners: tuple[str, ...] = ()  # Their timelines and retained points are ours.
+        self.spares_former = False  # Nothing of theirs may be removed yet.
         self.claims: list[tuple[int, int]] = []
         self.wary_seconds = 0.0  # how long removal still waits, after a sign of another manager
         self.is_shared = False  # That wait does not begin before a person takes the archive over.
@@ -88,6 +92,8 @@ class ArchiveRecord:
             members = _read(key, stored)
             if "owner" in members:
                 self.owner, self.is_lost = members["owner"], members["is_lost"]
+                self.former_owners = tuple(members.get("former", ()))
+                self.spares_former = members.get("spares_former", False)
                 continue
             if "claims" in members:
                 self.claims = [(run, count) for run, count in members["claims"]]
@@ -103,9 +109,19 @@ class ArchiveRecord:
             else:
                 self.timelines[members["name"]] = _timeline_of(members)
 
+    @property
+    def owners(self) -> tuple[str, ...]:
+        return (self.owner, *self.former_owners) if self.owner else ()
+
+    @property
+    def spared_owners(self) -> tuple[str, ...]:
+        return self.former_owners if self.spares_former else ()
+
     def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
-        self._write("owner", {"owner": owner, "is_lost": is_lost})
-        self.owner, self.is_lost = owner, is_lost
+        self._write_owner(owner, self.former_owners, is_lost=is_lost, spares=self.spares_former)
+
+    def save_former_owners(self, former: Sequence[str], *, spares: bool) -> None:
+        self._write_owner(self.owner, former, is_lost=self.is_lost, spares=spares)
 
     def save_claims(self, claims: list[tuple[int, int]], wary_seconds: float) -> None:
         self._write_claims(claims, wary_seconds, self.home, is_shared=self.is_shared)
@@ -146,11 +162,16 @@ class ArchiveRecord:
         self.unpinned.pop(retained_point_name(point), None)
 
     def remove_retained_point(self, name: str) -> None:
-        copy = f"{RETAINED_POINTS}{self.owner}/{name}"
-        self._write(f"pins/{name}", {"name": name, "copy": copy} if self.owner else None)
-        del self.retained_points[name]
-        if self.owner:
-            self.unpinned[copy] = name
+        owner = owner_of(self.retained_points[name].moment.timeline)
+        if owner := owner if owner in self.former_owners else self.owner:
+            self.save_release(name, f"{RETAINED_POINTS}{owner}/{name}")
+        else:
+            self.forget_retained_point(name)
+
+    def save_release(self, name: str, copy: str) -> None:
+        self._write(f"pins/{name}", {"name": name, "copy": copy})
+        self.retained_points.pop(name, None)
+        self.unpinned[copy] = name
 
     def forget_retained_point(self, name: str) -> None:
         """Record no release, so that a copy which the store shows later is adopted again."""
@@ -162,6 +183,14 @@ class ArchiveRecord:
         if name is not None and name not in self.retained_points:
             self._write(f"pins/{name}", None)
         self.unpinned.pop(copy, None)
+
+    def _write_owner(
+        self, owner: str, former: Sequence[str], *, is_lost: bool, spares: bool
+    ) -> None:
+        optional = {"former": former, "spares_former": spares} if former else {}
+        self._write("owner", {"owner": owner, "is_lost": is_lost, **optional})
+        self.owner, self.is_lost = owner, is_lost
+        self.former_owners, self.spares_former = tuple(former), spares
 
     def _write_claims(
         self, claims: list[tuple[int, int]], seconds: float, home: Home | None, *, is_shared: bool

@@ -16,8 +16,8 @@ from stator_core.features.backups.archive.timelines import OUTDATED_COPY, Retain
 from stator_core.features.backups.evidence import point_of_job, point_released
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, Objects
+from stator_node.features.backups.archive.management.finding import find_retained_points
 from stator_node.features.backups.archive.management.record import ArchiveRecord
-from stator_node.features.backups.archive.management.record_recovery import find_retained_points
 from stator_node.features.backups.archive.management.removal import Claims, remove_objects
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.reading.segment_cache import SegmentCache
@@ -37,13 +37,21 @@ class RetainedPoints:
         self._record = record
         self._archive = archive
         self.segment_cache = SegmentCache()
-        self.waiting = {
-            name: point for name, point in record.retained_points.items() if not point.whole_at
-        }
+        self.waiting: dict[str, RetainedPoint] = {}
         self._failed: dict[str, str] = {}
         self._update = asyncio.Event()
         self._copying = asyncio.Lock()
         self.are_found = not record.owner
+        self.follow_record()
+
+    def follow_record(self) -> None:
+        """Note which points wait, after the record was loaded or completed from the store."""
+        points = self._record.retained_points.values()
+        self.waiting = {
+            it.name: it for it in points if not (it.whole_at or it.name in self._failed)
+        }
+        self._update.set()
+        self._update.clear()
 
     def failure_of(self, name: str) -> str | None:
         return self._failed.get(name)
@@ -132,7 +140,7 @@ class RetainedPoints:
                 await find_retained_points(self._record, self._archive, now)
                 self.are_found = True
                 self._sightings = sightings if is_alone else -1
-            while is_alone and (copy := next(iter(self._record.unpinned), None)):
+            while is_alone and (copy := self._next_released()):
                 if (evidence := point_released(self._record, copy)) is None:
                     return False
                 await remove_objects(self._archive, [copy], evidence)
@@ -141,6 +149,13 @@ class RetainedPoints:
                 if point.whole_at and OUTDATED_COPY in point.note:
                     await self._copy(point, point)
         return is_alone
+
+    def _next_released(self) -> str | None:
+        """Return a released point's copy that is to be deleted now."""
+        spared = self._record.spared_owners
+        return next(
+            (it for it in self._record.unpinned if objects.owner_in(it) not in spared), None
+        )
 
     async def _copy(self, point: RetainedPoint, whole: RetainedPoint) -> None:
         """Replace a point by its whole form, first in the store, unless it has changed."""

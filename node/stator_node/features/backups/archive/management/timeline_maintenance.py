@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from stator_core.clock import stamp_at
@@ -19,7 +19,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import days_between_bases
-from stator_core.features.backups.archive.timelines import Timeline, horizon_of
+from stator_core.features.backups.archive.timelines import Timeline, horizon_of, owner_of
 from stator_core.features.backups.evidence import outside_windows
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -29,10 +29,10 @@ from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management import removal
+from stator_node.features.backups.archive.management.finding import compare_timeline
 from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
-from stator_node.features.backups.archive.management.record_recovery import compare_timeline
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
 from stator_node.features.backups.archive.partitions import CheckpointRequest, Partitions, Progress
 from stator_node.features.backups.archive.problems import Problems
@@ -44,6 +44,7 @@ logger = logging.getLogger(__name__)
 
 DAY = stamp_at(86_400_000)
 RETRY_SECONDS = 2.0
+PROVISIONAL_SECONDS = 0.25
 SILENT_SECONDS = 10.0  # After this long without all reports, the window is read from the store.
 REFUSING_SECONDS = SILENT_SECONDS + 2  # By then a store of usual speed has been read.
 TIDY_SECONDS = 3600.0
@@ -69,11 +70,17 @@ class TimelineContext:
     news: asyncio.Event = field(default_factory=asyncio.Event)
     slicing: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
     tidying: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
-    _bundles: BundleIndex | None = None
+    is_provisional: Callable[[], bool] = bool  # Until the pool serves, it writes nothing.
+    _bundles: dict[str, BundleIndex] = field(default_factory=dict)  # by owner
 
-    def bundles(self) -> BundleIndex:
-        self._bundles = self._bundles or BundleIndex(self.archive, self.record.owner)
-        return self._bundles
+    async def until_serving(self) -> None:
+        while self.is_provisional():  # noqa: ASYNC110  # It is a member of the HELLO.
+            await asyncio.sleep(PROVISIONAL_SECONDS)
+
+    def bundles(self, timeline: str) -> BundleIndex:
+        if (owner := owner_of(timeline)) not in self._bundles:
+            self._bundles[owner] = BundleIndex(self.archive, owner)
+        return self._bundles[owner]
 
     def fed_tables(self) -> list[Table]:
         """Return the tables that feed a timeline. A kept one does until it has its last backup."""
@@ -98,7 +105,7 @@ class TimelineContext:
         return is_fed or (recorded is not None and recorded.ends_with_table)
 
     def forget_bundles(self) -> None:
-        self._bundles = None
+        self._bundles.clear()
 
     def now(self) -> int:
         return stamp_at(int(self.clock.now() * 1000))
@@ -334,6 +341,7 @@ class TimelineMaintenance:
 
     async def _step(self) -> None:
         shared = self._shared
+        await shared.until_serving()
         while self._record.is_lost:  # noqa: ASYNC110  # The manager reads it from the store.
             await asyncio.sleep(RETRY_SECONDS)
         if self._copied is None and self.kept.based and self.table() is not None:
@@ -352,7 +360,9 @@ class TimelineMaintenance:
             is_stored = first and self.watermark >= max(first, point.moment.stamp)
             if is_stored or self.table() is None:
                 if not is_stored and self.kept.days:
-                    await write_missing_segments(shared.archive, shared.bundles(), self.name)
+                    await write_missing_segments(
+                        shared.archive, shared.bundles(self.name), self.name
+                    )
                 if not await shared.retained_points.verify(point):
                     self._base_due.set()  # A new base frees later moments from the damaged object.
                 shared.news.set()
@@ -369,7 +379,7 @@ class TimelineMaintenance:
     async def _read_window(self) -> None:
         if self._copied is not None and not self._has_read_window:
             archive = self._shared.archive
-            await write_missing_segments(archive, self._shared.bundles(), self.name)
+            await write_missing_segments(archive, self._shared.bundles(self.name), self.name)
             window = await Reader(archive, by_watermarks=False).window(self._copied)
             self.watermark = max(self.watermark, window.latest if window else 0)
             self.is_latest_known = True
@@ -383,7 +393,8 @@ class TimelineMaintenance:
         if not kept.days:
             return
         aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
-        horizon = 0 if self._record.wary_seconds else horizon_of(aged, kept.days)
+        is_spared = self._record.wary_seconds or owner_of(self.name) in self._record.spared_owners
+        horizon = 0 if is_spared else horizon_of(aged, kept.days)
         earliest = max(kept.earliest, min(horizon, self.watermark))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}

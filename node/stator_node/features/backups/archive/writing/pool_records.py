@@ -80,6 +80,7 @@ class RecordArchiver:
         self._inherited: tuple[Snapshot, int] | None = None
 
     async def run(self) -> None:
+        await self._shared.until_serving()
         self._inherited = self._snapshot(), self._shared.now()
         self._shared.catalog.on_changed = self._note_change
         for watch in filter(None, (each.watch for each in self._records.kinds.values())):

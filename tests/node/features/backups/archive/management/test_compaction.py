@@ -302,10 +302,10 @@ async def test_a_compaction_that_failed_halfway_is_soon_finished_and_its_partiti
     with pytest.raises(StoreFailed):
         await compaction.compact()
     it.archive.before, it.running = at_once, asyncio.create_task(compaction.run())
-    index = it.shared.bundles()
-    assert it.shared.bundles() is index
+    index = it.shared.bundles(LINE)
+    assert it.shared.bundles(LINE) is index
     await asyncio.sleep(SOON_SECONDS + 1)
-    assert (it.names("bundles/"), len(asked)) == ([], 1) and it.shared.bundles() is not index
+    assert (it.names("bundles/"), len(asked)) == ([], 1) and it.shared.bundles(LINE) is not index
 
 
 @in_virtual_time

@@ -1,62 +1,76 @@
-"""Rebuilds the archive manager's record from the object store, if it was lost or is outdated.
+"""Completes the archive manager's record from the object store, if it was lost or is inherited.
 
-Everything raises StoreFailed, NotRestorable, StorageFailed. Invariant: nothing is removed until
-every retained point of the owner has been read.
+Everything raises StoreFailed, NotRestorable, StorageFailed. Invariants: this only reads the store;
+nothing is removed until every retained point of the owner and the former owners has been read.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.archive.timelines import OUTDATED_COPY, RetainedPoint
 from stator_core.features.backups.evidence import point_of_job
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.reading.listing import numbers_under
+from stator_node.features.backups.archive.reading.reader import Reader
 
 logger = logging.getLogger(__name__)
 
-Verify = Callable[[RetainedPoint], Awaitable[bool]]
 
-
-async def find_all(record: ArchiveRecord, archive: Objects, now: int, verify: Verify) -> None:
-    for name, _ in await archive.listed(f"{objects.TIMELINES}{record.owner}/"):
-        await _find_timeline(record, archive, name, now)
-    await _compare_retained_points(record, archive, verify)
+async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
+    for owner in record.owners:
+        for name, _ in await archive.listed(f"{objects.TIMELINES}{owner}/"):
+            try:
+                await _find_timeline(record, archive, name, now)
+            except ObjectDamaged, NotRestorable:
+                if name.removeprefix(objects.TIMELINES) not in record.timelines:
+                    raise
+    copies = set(await _copies(record, archive))
+    for point in list(record.retained_points.values()):
+        has_copy = objects.retained_point_name(point) in copies
+        if point.moment.timeline in record.timelines and not (point.whole_at and has_copy):
+            await _check(record, archive, point)
     await find_retained_points(record, archive, now)
     record.save_owner(record.owner)
 
 
-async def _compare_retained_points(record: ArchiveRecord, archive: Objects, verify: Verify) -> None:
-    """Verify the retained points on which the record and their copies in the store disagree.
+async def _copies(record: ArchiveRecord, archive: Objects) -> list[str]:
+    folders = (f"{objects.RETAINED_POINTS}{owner}/" for owner in record.owners)
+    return [each.name for folder in folders for each in await archive.listed(folder)]
+
+
+async def _check(record: ArchiveRecord, archive: Objects, point: RetainedPoint) -> None:
+    """Judge a retained point by its data, unless the record and a copy both say that it is whole.
 
     A copy proves no data, because a backup may have failed since. A missing copy proves no
     deletion.
     """
-    folder = f"{objects.RETAINED_POINTS}{record.owner}/"
-    stored = {name for name, _ in await archive.listed(folder)}
-    for point in list(record.retained_points.values()):
-        name, is_own = folder + point.name, point.moment.timeline in record.timelines
-        if name in stored and not point.whole_at:
-            with suppress(KeyMissing):  # The point then waits for the key, like any other.
-                await verify(point)
-        elif is_own and point.whole_at and name not in stored:
-            logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
-            if not point_of_job(point):
-                await verify(point)
-            elif point.name in record.retained_points:
-                record.forget_retained_point(point.name)
+    whole_at = 0
+    try:
+        if not (point.whole_at and point_of_job(point)):  # Otherwise its job has released it.
+            whole_at = await Reader(archive, by_watermarks=False).check_complete(point.moment)
+    except NotRestorable as error:
+        if isinstance(error.__cause__, KeyMissing):  # A key proves nothing about the objects.
+            whole_at = point.whole_at
+    if record.retained_points.get(point.name) is not point:
+        return
+    if whole_at:
+        note = point.note | {OUTDATED_COPY: True}
+        record.save_retained_point(replace(point, whole_at=whole_at, note=note))
+    elif point.whole_at:
+        logger.warning("the archive no longer has %s of %s", point.name, point.table.name)
+        record.forget_retained_point(point.name)
 
 
 async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int) -> None:
     """Add the store's retained points that the record lacks, with their timelines."""
-    folder = f"{objects.RETAINED_POINTS}{record.owner}/"
-    for name, _ in await archive.listed(folder):
-        if name[len(folder) :] not in record.retained_points and name not in record.unpinned:
+    for name in await _copies(record, archive):
+        if name.split("/", 2)[2] not in record.retained_points and name not in record.unpinned:
             with suppress(NoSuchObject):  # Without its timeline it is a put that came too late.
                 point = objects.read_retained_point(name, await archive.get(name))
                 if point.moment.timeline not in record.timelines:
@@ -98,5 +112,8 @@ async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now
         has_changed=True,
         unsure=timeline.unsure,
     )
+    if known := record.timelines.get(timeline.name):
+        table = max(known.table, found.table, key=lambda each: each.revision)
+        found = replace(found, table=table, ended=known.ended or now)
     record.save_left(timeline.name, timeline.left or record.left.get(timeline.name, 0))
     record.save_timeline(found)

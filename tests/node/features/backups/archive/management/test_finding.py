@@ -10,12 +10,12 @@ from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
 from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_node.engine.object_store.bucket import KeyMissing
-from stator_node.features.backups.archive.management.record import TimelineRecord
-from stator_node.features.backups.archive.management.record_recovery import (
+from stator_node.features.backups.archive.management.finding import (
     compare_timeline,
     find_all,
     find_retained_points,
 )
+from stator_node.features.backups.archive.management.record import TimelineRecord
 from support.backups.scripted_archive import LINE, ScriptedArchive, store_base
 from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
@@ -35,7 +35,7 @@ async def test_a_timeline_is_found_with_its_window_bases_and_unsure_times(ends, 
     store_timeline(it)
     for ended in ends:
         store_base(it.archive, ended - 1, ended)
-    await find_all(it.record, it.archive, 99, it.shared.retained_points.verify)
+    await find_all(it.record, it.archive, 99)
 
     expected = TimelineRecord(LINE, TABLE, 7, 10, 10, aged, 99, first, last, has_changed=True)
     assert it.record.timelines == {LINE: replace(expected, unsure=SPANS)}
@@ -82,7 +82,7 @@ async def test_a_point_that_a_listing_lacked_does_not_count_as_released():
     it, point = ScriptedArchive(), RetainedPoint("b", Moment(LINE, 50), 50, TABLE, whole_at=50)
     store_timeline(it)
     it.record.save_retained_point(point)
-    await find_all(it.record, it.archive, 99, it.shared.retained_points.verify)
+    await find_all(it.record, it.archive, 99)
     assert not it.record.retained_points
 
     await it.archive.put(objects.retained_point_name(point), objects.encode_retained_point(point))
@@ -117,10 +117,12 @@ async def test_a_backup_that_differs_from_its_copy_is_whole_unless_it_lacks_data
 
     it.archive.before = lack_the_key
     it.load()
-    it.manager.distrust_record()
+    it.record.save_owner("owner", is_lost=True)
     await it.start()
     await asyncio.sleep(1)
 
-    assert bool(it.record.retained_points["b"].whole_at) == is_whole
+    found = it.record.retained_points.get("b")
+    assert (found is None) == (harm == "slice")  # Without a copy and data it was deleted.
+    assert bool(found and found.whole_at) == is_whole
     assert (it.manager.failure_of("b") is None and copy in it.archive.objects) == is_whole
     await it.halt()
