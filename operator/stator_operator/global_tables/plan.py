@@ -167,7 +167,8 @@ def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
 
 def _own_state(own: str, listed: Object, table: Object) -> Condition:
     if table["State"] == "ABSENT":
-        return _state(own, False, "TableUnknown", "has no such table: apply its Table")
+        text = "has no such table: apply its Table, or if it is lost, see another Region's status"
+        return _state(own, False, "TableUnknown", text)
     if listed.get(own, {}).get("givenUp"):
         return _state(own, False, "GivenUp", "is given up, and its table is on its own")
     if own not in listed and not is_member(table):

@@ -32,6 +32,11 @@ def check_name(kept: Table, name: str, holder: Table | None, now: float) -> None
         raise ResourceInUseException(_taken(holder))
     if name == kept.name:
         return
+    if name == kept.barred_name:
+        raise ValidationException(
+            f"Table {kept.name} is an outdated copy of the strongly consistent table {name}, and "
+            "clients would take it for that table. Choose another name."
+        )
     if name.startswith(SCRATCH) or name.endswith(dead_letters.SUFFIX):
         raise ValidationException(
             f"The name {name} is reserved. Choose one that neither begins with {SCRATCH} nor ends "

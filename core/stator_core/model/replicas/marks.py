@@ -30,8 +30,9 @@ def marked(table: Table, kind: MarkKind, mark: Mark | None) -> Table:
 
 
 def may_be_outdated(table: Table) -> bool:
-    """Return whether other replicas of this table, or of its restored source, may have gone on."""
-    return table.parted != PARTED_ALONE and bool(table.parted or table.marks.get(RESTORED))
+    """Return whether other replicas of this table, or of its source, may have gone on."""
+    is_copy = RESTORED in table.marks or table.replaces is not None
+    return table.parted != PARTED_ALONE and (bool(table.parted) or is_copy)
 
 
 def as_unconfirmed(table: Table, region: str | None, now: float) -> Table:

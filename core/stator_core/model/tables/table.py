@@ -273,6 +273,8 @@ class Table(Record):
     # The TableId of the table that it stands in for. That one may have had later items or settings,
     # so nothing that deleted or sent there goes on here unasked.
     replaces: str | None = None
+    # The name of the strong table whose outdated items it has. It must never pass for that table.
+    barred_name: str | None = None
     # Given by the catalog at each save, from the pool's one counter: see `revisions.py`.
     # Descriptions that say the same are equal, whatever their revisions.
     revision: int = field(default=0, compare=False)

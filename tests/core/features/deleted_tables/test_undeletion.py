@@ -32,6 +32,15 @@ def test_a_name_that_is_not_free_is_refused_with_the_choices(name, holder, choic
         check_name(kept(), name, holder, NOW)
 
 
+def test_a_strong_table_s_copy_never_gets_its_name():
+    copy = kept(barred_name="Ledger")
+    check_name(copy, "Back", None, NOW)
+
+    for table in (copy, undeleted(copy, "Back", "new", NOW)):
+        with pytest.raises(ValidationException, match="outdated copy"):
+            check_name(table, "Ledger", None, NOW)
+
+
 @pytest.mark.parametrize("name", ["Music", "Back"])
 def test_the_policies_name_the_new_table_and_stream_and_the_old_one_cannot_be_lifted(name):
     table = undeleted(kept(policies=(OF_STREAM, guard(STREAMED.arn))), name, "new", NOW)

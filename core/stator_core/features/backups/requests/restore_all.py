@@ -12,6 +12,7 @@ from stator_core.features.backups.requests.members import invalid
 from stator_core.json_types import Members
 from stator_core.model.policies.moved_tables import for_new_stream
 from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.lost_replicas import barred_name
 from stator_core.model.replicas.marks import INCOMPLETE, RESTORED, marked, may_be_outdated
 from stator_core.model.replicas.time_to_live import without_outdated
 from stator_core.model.tables.arn import region_of
@@ -106,6 +107,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
         time_to_live=None if expires_by is None else TimeToLive(expires_by, "ENABLED", now),
         table_class=source.table_class,
         deletion_protection=source.deletion_protection,
+        barred_name=barred_name(source),
         tags=source.tags,
         policies=_policies(source, filled.arn, label),
         insights=tuple(

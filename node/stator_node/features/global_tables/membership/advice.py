@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from stator_core.features.global_tables.membership.membership import ALONE, GIVEN_UP, TOO_OLD
 from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
+from stator_core.model.replicas.lost_replicas import give_up_command, refill_command
 from stator_core.model.replicas.marks import (
     FORGOTTEN,
     INCOMPLETE,
@@ -21,6 +22,7 @@ from stator_core.times import time_text
 from stator_node.features.global_tables.membership.context import Problem
 
 HAS_ITEMS = "HasItems"
+REPLICA_MISSING = "ReplicaMissing"
 PARTINGS = {
     GIVEN_UP: "This Region was given up",
     TOO_OLD: f"This Region was put back by more than {TOMBSTONE_DAYS} days",
@@ -55,8 +57,8 @@ def may_be_outdated(region: str, silent: str) -> Problem:
     """Explain why a former replica does not fill a new Region."""
     return Problem(
         "Diverged",
-        f"The table in {region} was a replica before, and {silent} may have later writes. It fills "
-        f"no other Region until {silent} takes part or is given up",
+        f"The table in {region} may have been a replica, and {silent} may have later writes. It "
+        f"fills no other Region until {silent} takes part or is given up",
     )
 
 
@@ -94,12 +96,32 @@ def rejoined(region: str) -> Problem:
     )
 
 
+def replica_missing(table: Table, region: str, *, has_namesake: bool) -> Problem:
+    """Explain what to do about a Region that answers, but not with its replica of this table."""
+    assert table.replication is not None
+    said, give_up = f"{region} has lost this replica", give_up_command(table.name, region)
+    if has_namesake:
+        said += ". It has a plain table of this name, whose writes reach no other Region"
+    if table.strong:
+        return Problem(
+            REPLICA_MISSING,
+            f"{said}. Keep clients away from it. The table cannot lose another Region. To end it, "
+            f"run {give_up} in the Region that is to keep it",
+        )
+    refill = refill_command(table.name, region, table.replication.region)
+    first = "save what you need of that table, delete it, and " if has_namesake else ""
+    return Problem(
+        REPLICA_MISSING,
+        f"{said}. To fill a new replica, {first}run {refill}. To do without, run {give_up}",
+    )
+
+
 def not_replicated(region: str) -> Problem:
     return Problem(
         "NotReplicated",
-        f"{region} has a global table of this name, whose replica here is lost. This table is a "
-        "restored or new one, and no writes are replicated to or from it. Send its clients to "
-        f"{region}, and give this Region up there",
+        f"{region} has a global table of this name, whose replica here is lost. No writes are "
+        f"replicated to or from this table. Send its clients to {region}, where "
+        "`stator regions status` says how to go on",
     )
 
 

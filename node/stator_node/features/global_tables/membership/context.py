@@ -265,11 +265,6 @@ def bad_answer(region: str) -> RegionUnreachable:
     return RegionUnreachable(f"The answer of Region {region} cannot be read", "BadAnswer")
 
 
-def member_missing(region: str) -> Problem:
-    message = f"{region} answers, but not with this replica. If it is lost, give it up"
-    return Problem("ReplicaMissing", message)
-
-
 def peer_of(table: Table, region: str) -> Peer | None:
     return table.replication.peer(region) if table.replication else None
 

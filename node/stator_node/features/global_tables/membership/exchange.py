@@ -5,10 +5,12 @@
               "keyless"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
               "invites", "owner", "drained"}
-    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason"}
+    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason",
+              "deleted", "namesake"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
-late or repeated. Invariant: nothing is believed of a member that was given up.
+late or repeated. Invariants: nothing is believed of a member that was given up; an absent member
+has left only if its Region remembers deleting it, and is otherwise reported as lost.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED
+from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.replication import MarkKind
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.links.calls import RegionUnreachable
@@ -39,7 +42,6 @@ from stator_node.features.global_tables.membership.context import (
     RegionsContext,
     bad_answer,
     count_gone,
-    member_missing,
     new_key,
     peer_of,
 )
@@ -185,7 +187,8 @@ class Exchange:
             return self._message(*found, found[1].member(word["from"]))
         table = self._context.tables.get(name)
         if table is None or table.table_id != word["table_id"]:
-            return {"end": "absent"}
+            was_deleted = _was_deleted(self._context, word["table_id"])
+            return {"end": "absent", "deleted": was_deleted, "namesake": table is not None}
         return {"end": "deleting" if table.status == "DELETING" else "parted", "why": table.parted}
 
     def _answered(self, region: str, name: str, sent: Members, word: Members) -> None:
@@ -198,6 +201,7 @@ class Exchange:
         (table, agreement), end, why = found, word["end"], word.get("why")
         member, link = agreement.member(sent["to"]), self._context.links[sent["to"]]
         link.answers = {}
+        has_left = member.state > State.ACTIVE and word.get("deleted") is True
         if end == "refused":
             logger.error("table %s gets no replica in %s: %s", name, region, why)
             if not table.strong:
@@ -205,7 +209,7 @@ class Exchange:
         if table.strong and end in ("absent", "deleting", "parted", "refused"):
             link.answers = {sent["digest"]: Answer.MISSING}
             strong_tables.receive_end(self._context, table, agreement, member, word)
-        elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
+        elif end in ("parted", "refused") or has_left:
             agreement.move(member.key, State.GONE)
             was_dropped = why == membership.ALONE
             is_told = was_dropped or why in advice.PARTINGS or member.state > State.ACTIVE
@@ -216,7 +220,8 @@ class Exchange:
             reason = membership.GIVEN_UP if was_dropped else membership.ALONE
             self._context.save(table, agreement, reason)
         elif end == "absent":
-            link.trouble = member_missing(region)
+            has_namesake = word.get("namesake") is True
+            link.trouble = advice.replica_missing(table, region, has_namesake=has_namesake)
         elif end == "later":
             has_items = word.get("reason") == advice.HAS_ITEMS
             link.trouble = Problem(advice.HAS_ITEMS if has_items else "NotReady", str(why))
@@ -240,3 +245,15 @@ class Exchange:
             context.news.set()
         link.answers, link.is_paused_there = answers, is_paused
         link.trouble, link.is_drained_there = None, word["drained"] is True
+
+
+def _was_deleted(context: RegionsContext, table_id: str) -> bool:
+    """Return whether this Region has deleted that table while it was whole."""
+    deleted = context.deleted.values()
+    for table in (*deleted, *context.tables.values()):
+        if any(former.table_id == table_id for former in former_tables(table)):
+            return True
+    return any(
+        table.table_id == table_id and table.deletion and not table.deletion.is_partly_lost
+        for table in deleted
+    )

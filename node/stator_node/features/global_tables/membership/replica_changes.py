@@ -16,11 +16,12 @@ from stator_core.features.global_tables.membership import membership
 from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
-from stator_core.model.replicas.agreement import Agreement, State
+from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.settings import Settings
 from stator_core.model.tables.description import description
 from stator_core.model.tables.encryption import wanted_name, without_key
 from stator_core.model.tables.status import not_found, replicas_in_use
+from stator_core.model.tables.table import Table
 from stator_core.requests.tables.replica_updates import (
     GUARD,
     ONLY_ONE,
@@ -33,7 +34,7 @@ from stator_core.requests.tables.replica_updates import (
 )
 from stator_node.engine.tables.lifecycle import Change
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.membership import joining
+from stator_node.features.global_tables.membership import advice, joining
 from stator_node.features.global_tables.membership.context import (
     RegionsContext,
     bad_answer,
@@ -66,7 +67,8 @@ class ReplicaChanges:
         context, table = self._context, self._context.table(name)
         if table.is_witness:
             raise not_found(name)
-        asked.check(table, context.region, context.endpoints)
+        if self._expected_member(table, asked) is None:  # Else its Region's answer comes first.
+            self._check(table, asked)
         if context.life.rules.names_replica_keys:
             asked.check_keys_named(table)
         with self.holding(name):
@@ -91,6 +93,24 @@ class ReplicaChanges:
             shown["TableStatus"] = "UPDATING"
         return {"TableDescription": shown}
 
+    def _check(self, table: Table, asked: ReplicaUpdate) -> None:
+        asked.check(table, self._context.region, self._context.endpoints)
+
+    def _expected_member(self, table: Table, asked: ReplicaUpdate) -> Member | None:
+        """Return the member that a `Create` replaces if its Region turns out to have no table.
+
+        Only a full replica that stays replaces one, and none that may still be made.
+        """
+        agreement = Agreement.of(table)
+        if asked.kind != "Create" or asked.consistency or agreement is None or table.strong:
+            return None
+        member = agreement.in_region(next(iter(asked.regions)))
+        if member is None or member == agreement.me or agreement.me.state is not State.ACTIVE:
+            return None
+        trouble = self._context.links[member.key].trouble
+        is_reported = trouble is not None and trouble.reason == advice.REPLICA_MISSING
+        return member if member.state > State.INVITED or is_reported else None
+
     def override(self, agreement: Agreement, by_region: dict[str, Settings]) -> None:
         now = self._context.clock.now()
         for region, overrides in by_region.items():
@@ -114,11 +134,17 @@ class ReplicaChanges:
                     raise without_key(f"Region {each.region}")
 
     async def _create(self, name: str, asked: ReplicaUpdate) -> None:
+        """Add a replica. If its Region has lost an earlier one, give that up in the same write."""
         context, ((region, overrides),) = self._context, asked.regions.items()
+        expected = self._expected_member(context.table(name), asked)
         there = await joining.fetch_summary(context, region, name)
         table = context.table(name)
-        asked.check(table, context.region, context.endpoints)
         agreement = context.agreement(table)
+        if there is None and expected and expected == self._expected_member(table, asked):
+            membership.give_up(agreement, [region], context.clock.now())
+            self._check(context.described(table, Agreement(agreement.own, agreement.facts)), asked)
+        else:
+            self._check(table, asked)
         if there or agreement.in_region(region):
             raise exists_already(name)
         member = joining.invite(context, table, agreement, region, None)

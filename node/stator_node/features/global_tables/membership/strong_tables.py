@@ -14,11 +14,11 @@ from stator_core.features.global_tables.membership import membership, strong
 from stator_core.json_types import Members
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import (
     Problem,
     RegionsContext,
     answering,
-    member_missing,
 )
 from stator_node.pending import Tasks
 
@@ -131,10 +131,12 @@ def receive_end(
 ) -> None:
     """Handle another Region's answer that it does not have this member."""
     me, link = agreement.me, context.links[member.key]
+    has_namesake = word["end"] == "parted" or word.get("namesake") is True
+    missing = advice.replica_missing(table, member.region, has_namesake=has_namesake)
     if me.state is State.FILLED and me.source == member.key:
         # The founder may have been lost after it began the table with the third member.
         strong.note_founder_missing(agreement, context.clock.now())
-        link.trouble = member_missing(member.region)
+        link.trouble = missing
     elif me.state < State.ACTIVE and me.source in ("", member.key):
         strong.withdraw(agreement)
         if not me.source:
@@ -144,7 +146,7 @@ def receive_end(
     elif me.state is State.ACTIVE and word.get("why") == strong.kept(agreement):
         agreement.move(me.key, State.DELETING)
     elif member.state <= State.ACTIVE:
-        link.trouble = member_missing(member.region)
+        link.trouble = missing
     context.save(table, agreement)
 
 
