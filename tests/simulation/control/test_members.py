@@ -2,7 +2,7 @@
 
 import asyncio
 
-from simulation.quorum_recovery.test_reconciliation import follow  # noqa: F401
+from simulation.product.stories import follow  # noqa: F401
 
 
 def test_a_node_is_told_again_what_a_power_cut_has_taken(follow):  # noqa: F811

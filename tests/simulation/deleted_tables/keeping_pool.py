@@ -7,7 +7,7 @@ import pytest
 from simulation.product import limits
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
-from simulation.quorum_recovery.test_reconciliation import Pool
+from simulation.product.stories import Pool
 
 in_both = pytest.mark.parametrize("nodes", [1, 3], ids=["one process", "three zones"])
 

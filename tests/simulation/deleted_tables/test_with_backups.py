@@ -6,14 +6,14 @@ import pytest
 
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Failed
-from simulation.quorum_recovery.recovery_world import INDEX, item_of
-from simulation.quorum_recovery.test_reconciliation import (
+from simulation.product.stories import (
     DEFINED,
     DEFINITION,
     INDEXED,
     KEYS,
     SMALL_STEPS,
 )
+from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from support.access.access_policies import deny, document
 from support.table_bodies import attributes, index, keys
 

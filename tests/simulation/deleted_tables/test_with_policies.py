@@ -5,12 +5,12 @@ import random
 
 import pytest
 
+from simulation.product import stories
 from simulation.product.client import Refused
-from simulation.product.judge.test_rewound import Plain
 from simulation.product.steps import access, deleted, tables
-from simulation.quorum_recovery import test_reconciliation
+from simulation.product.stories import Plain
 
-follow = test_reconciliation.follow
+follow = stories.follow
 
 
 @pytest.mark.long

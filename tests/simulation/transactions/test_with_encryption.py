@@ -7,7 +7,7 @@ import pytest
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.deleted_tables.test_with_encryption import OWN
 from simulation.product.client import Refused
-from simulation.quorum_recovery.test_tokens import transact
+from simulation.product.stories import transact
 
 pytestmark = pytest.mark.long
 

@@ -6,7 +6,7 @@ import pytest
 
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
-from simulation.quorum_recovery.test_reconciliation import Pool
+from simulation.product.stories import Pool
 
 
 async def put_a_volume_back(pool):

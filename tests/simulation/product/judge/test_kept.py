@@ -10,10 +10,10 @@ import pytest
 from simulation.product.client import ADMINISTRATOR, Client
 from simulation.product.judge import copies, endings, history
 from simulation.product.judge import kept as clauses
-from simulation.product.judge.test_rewound import Plain
 from simulation.product.plan import Plan, Step
 from simulation.product.run import Run, outcome_of, simulate, undisturbed
 from simulation.product.steps import access, backups, deleted, kept, tables
+from simulation.product.stories import Plain
 from simulation.product.workload import insist
 
 pytestmark = pytest.mark.long

@@ -10,19 +10,9 @@ from simulation.product.judge import deleted as deleted_clauses
 from simulation.product.plan import Plan
 from simulation.product.run import Run, outcome_of, undisturbed
 from simulation.product.steps import access, backups, deleted, quorum, tables
-from simulation.product.steps.kinds import Scene
+from simulation.product.stories import Plain
 from simulation.product.workload import insist
 from simulation.promise import PromiseBroken
-
-
-class Plain(Scene):
-    """It takes the first of all choices, and the likelier of two ways."""
-
-    def one_of(self, choices):
-        return next(iter(choices))
-
-    def maybe(self, share=0.5):
-        return share > 0.5
 
 
 class Recovered(Run):
