@@ -156,6 +156,8 @@ class ControlRole(Role):
         self.finders: dict[str, Finder] = {}
         self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
         self.archived: dict[str, ArchivedRecords] = {}  # by kind
+        # Each takes from a predecessor's control store what `archived` leaves out. Safe to repeat.
+        self.inherits: list[Callable[[ItemStore], None]] = []
         self.ask_region: AskRegion | None = None  # where there are Regions
         self.listeners: dict[str, RegionListener] = {}  # by the member of a Region's message
         # After a quorum recovery, each corrects its records before the role starts. It may be

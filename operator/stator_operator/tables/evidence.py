@@ -40,5 +40,5 @@ def backups_follow_table(table: TableObject, entry: SupervisorEntry) -> BackupsF
         return None
     if not table.seen.backups_follow:  # The table went otherwise, so they may be all that is left.
         return None
-    is_there = entry.description is not None and entry.description["TableId"] == table.table_id
+    is_there = table.table_id in (entry.table_id, entry.replaces)
     return None if is_there else BackupsFollowTable(table.name, table.table_id)

@@ -126,6 +126,7 @@ class SupervisorEntry:
     is_deleting: bool = False  # It was asked for, and may not have begun.
     holder: Holder = field(default_factory=Holder)
     owner: str | None = None  # `tables/owner.py`
+    replaces: str | None = None  # the TableId of the table that this one stands in for
 
     @property
     def table_id(self) -> str:
@@ -209,6 +210,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         is_deleting=known.get("deleting", False),
         holder=from_json(Holder, members["holder"]),
         owner=members.get("owner"),
+        replaces=members.get("replaces"),
     )
 
 

@@ -14,6 +14,7 @@ from stator_core.features.operator_api.object_records import ANY_IDENTITY
 from stator_core.features.triggers import progress
 from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
+from stator_operator.kubernetes.applied import digest
 from stator_operator.kubernetes.conditions import (
     Condition,
     condition_of,
@@ -29,6 +30,10 @@ STALLED_SECONDS: Final = 15
 LAGGING_SECONDS: Final = 60
 HAS_MAPPING: Final = "has_mapping"  # the fact in its record
 NOT_ACCEPTED: Final = "NotAccepted"
+PAUSED: Final = (
+    "its table was replaced by a copy, which may lack changes that were sent. Records wait for 24"
+    " hours: to go on, edit the spec, or set spec.suspend to true and back"
+)
 _COUNTS: Final = {
     "deadLetters": progress.DEAD_LETTERS,
     "droppedRecords": progress.DROPPED,
@@ -70,6 +75,12 @@ def continues(record: ObjectRecord) -> bool:
     """
     is_first = record.state is not None and record.earlier is None
     return is_first or record.is_copy or HAS_MAPPING in record.facts
+
+
+def past(body: Object, record: ObjectRecord) -> Object:
+    """Return what the supervisor needs to pause a Trigger on a replaced table until an edit."""
+    had_mapping = HAS_MAPPING in record.facts or "uuid" in body.get("status", {})
+    return {"spec": digest(body["spec"]).hex(), "had_mapping": had_mapping}
 
 
 def request(body: Object, targets: Object) -> Object:
@@ -155,6 +166,8 @@ def _ready(spec: Object, said: Object) -> Condition:
     lag = said["lag_seconds"] - spec["maximumBatchingWindowInSeconds"]
     if spec["suspend"]:
         return Condition("Ready", False, "Suspended", "records wait for 24 hours")
+    if said.get("is_paused"):
+        return Condition("Ready", False, "Suspended", PAUSED)
     if said["problem"] is not None and lag >= STALLED_SECONDS:
         return Condition("Ready", False, "Stalled", said["problem"][:ERROR_CHARACTERS_MAX])
     if lag - spec["tumblingWindowInSeconds"] >= LAGGING_SECONDS and not said["sends_items"]:

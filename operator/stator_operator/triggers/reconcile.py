@@ -55,7 +55,7 @@ class TriggerReconcile(ObjectReconcile):
         async with context.records(pool) as records:
             record = await records.identify(its_pool, body, plan.subject(body["spec"]))
         asked = plan.request(plan.as_first_created(body, record), targets)
-        asked["continues"] = plan.continues(record)
+        asked |= plan.past(body, record) | {"continues": plan.continues(record)}
         if context.is_shared(pool):
             asked["team"] = context.namespace
         try:

@@ -18,6 +18,7 @@ from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.pools.planning.missing_objects import missing_conditions
 from stator_operator.triggers.plan import request
 from support import virtual_hosts
+from support.deleted_tables.replacing import replace_table
 from support.small_cluster import SmallCluster
 from support.triggers.triggering import Function, Triggering, poisoned
 
@@ -584,3 +585,41 @@ async def test_a_copy_from_before_a_trigger_was_recreated_goes_on_where_its_name
     restore(shop.server, saved)
 
     assert (await shop.says("Active"))["uuid"] == second["uuid"]
+
+
+async def pauses_until_an_edit(shop, is_new_pool):
+    await shop.put_table()
+    shop.apply()
+    before = await shop.says("Active")
+    if is_new_pool:
+        await shop.music.service.delete(before["uuid"])
+    await replace_table(shop.cluster)
+    await shop.write(1)
+
+    status = await shop.says("Suspended")
+    await asyncio.sleep(5)
+    assert "replaced" in condition_of(await shop.look(), "Ready")["message"]
+    assert shop.function.events == [] and (is_new_pool or status["uuid"] == before["uuid"])
+    shop.apply(batchSize=7)
+    await shop.says("Active")
+    await shop.music.has_taken(1)
+
+
+@in_a_shop
+async def test_it_pauses_on_a_table_that_replaces_its_own(shop):
+    await pauses_until_an_edit(shop, is_new_pool=False)
+
+
+@in_a_shop
+async def test_it_pauses_on_such_a_table_of_a_pool_that_lacks_its_mapping(shop):
+    await pauses_until_an_edit(shop, is_new_pool=True)
+
+
+@in_a_shop
+async def test_a_new_one_sends_from_such_a_table(shop):
+    await shop.put_table()
+    await replace_table(shop.cluster)
+    shop.apply()
+    await shop.says("Active")
+    await shop.write(1)
+    await shop.music.has_taken(1)

@@ -43,8 +43,9 @@ class KeepingRole:
                 await self.role.stop()
 
     async def call(self, operation, **body):
-        await as_pending(self.role.operations[operation](body, self.role.caller))
+        answer = await as_pending(self.role.operations[operation](body, self.role.caller))
         await asyncio.sleep(0.01)
+        return answer
 
     async def churn(self, *names):
         for name in names:

@@ -126,11 +126,13 @@ def _choice(body: Members, violations: Violations) -> Choice:
 def summary(kept: Table, statistics: TableStatistics, waits_for: str | None) -> Members:
     """`waits_for` says what keeps it from being collected when its period is over."""
     assert kept.deletion is not None
+    if kept.deletion.is_endless:
+        waits_for = None
     return {
         "TableName": kept.name,
         "TableId": kept.table_id,
         "DeletionDateTime": kept.deletion.time,
-        "KeptUntilDateTime": kept.deletion.kept_until,
+        "KeptUntilDateTime": None if kept.deletion.is_endless else kept.deletion.kept_until,
         "Reason": kept.deletion.reason,
         "Unfinished": kept.deletion.is_unfinished,
         "ItemCount": statistics.item_count,

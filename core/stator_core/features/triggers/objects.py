@@ -8,7 +8,7 @@ nothing of a table that has another owner.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from stator_core.features.triggers import mappings
@@ -66,6 +66,23 @@ def following(
     )
     new = replace(last, feed=feed, table_id=table.table_id, number=last.number + 1)
     return mappings.with_latest_stream(replace(new, modified=now, ended=None), table)
+
+
+def moved(trigger: Trigger, table: Table, now: float) -> Trigger:
+    """Return the trigger for the table that has replaced its own. It waits for an edit."""
+    label, start = _first_label(trigger, table), horizon_at(int(now * 1000))
+    feed = replace(trigger.feed, stream_label=label, last_label=AFTER_ALL_LABELS, start=start)
+    paused = replace(trigger, feed=feed, table_id=table.table_id, is_enabled=False, paused_for="")
+    return mappings.with_latest_stream(replace(paused, modified=now, ended=None), table)
+
+
+def paused_for(stored: Sequence[Trigger], spec: str, *, has_lost_them: bool) -> str | None:
+    """Return `Trigger.paused_for` for an object with these triggers, whose spec has this digest.
+
+    `has_lost_them`: it has had some, and its table has replaced another.
+    """
+    is_paused = stored[-1].paused_for in ("", spec) if stored else has_lost_them
+    return spec if is_paused else None
 
 
 def _first_label(last: Trigger, table: Table) -> str:

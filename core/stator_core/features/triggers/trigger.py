@@ -81,6 +81,9 @@ class Trigger(Record):
     place: str = ""  # the `Target.place` that gets its object's existing items
     number: int = 0  # its place among its object's triggers: see `objects.py`
     team: str | None = None  # its object's namespace, if that is not the pool's
+    # Its table has replaced another, so it is disabled while its object has the spec with this
+    # digest. Empty: the next that the operator sends.
+    paused_for: str | None = None
 
     @property
     def uuid(self) -> str:

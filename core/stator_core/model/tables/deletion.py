@@ -8,6 +8,7 @@ from typing import Final, Literal
 from stator_core.records import Record
 
 FORMER_TABLES_MAX: Final = 16  # Every replica reports them with its table.
+NO_END: Final = 253_370_764_800.0  # the year 9999
 
 Cause = Literal["REQUESTED", "JOB_ENDED", "REPLICA_LEFT", "SCRATCH"]
 
@@ -26,6 +27,11 @@ class Deletion(Record):
     was_replica: bool = False
     had_kinesis: bool = False
     is_partly_lost: bool = False  # A quorum recovery has replaced a partition by an empty one.
+
+    @property
+    def is_endless(self) -> bool:
+        """Whether the table is kept until a person purges it, whatever room it takes."""
+        return self.kept_until is not None and self.kept_until >= NO_END
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,7 +38,7 @@ def _listing(tables: list[Json]) -> str:
             each["TableName"],
             each["TableId"],
             time_text(each["DeletionDateTime"]),
-            time_text(each["KeptUntilDateTime"]),
+            time_text(until) if (until := each["KeptUntilDateTime"]) else "purged",
             f"{each['ItemCount']:,}" + (" (unfinished)" if each["Unfinished"] else ""),
             size(each["SizeBytes"]),
             printable(each["Reason"]),

@@ -38,6 +38,7 @@ class Records(Mapping[str, Record]):
         """`storage_failed` is `TableLifecycle.storage_failed`. Raises StorageFailed."""
         assert kind in RECORD_KINDS, f"record_kinds.py must say how {kind!r} is reconciled"
         self._store = store
+        self._kind = kind
         self._prefix = f"{kind}/".encode()
         self._storage_failed = storage_failed
         self._version = version
@@ -76,6 +77,11 @@ class Records(Mapping[str, Record]):
                 self._records.pop(name, None)
             else:
                 self._records[name] = record
+
+    def inherit(self, former: ItemStore) -> None:
+        """Add the records of another store whose names are free. Raises StorageFailed."""
+        theirs = Records(former, self._kind, self._storage_failed, self._version)
+        self.save({name: record for name, record in theirs.items() if name not in self})
 
     def _stored(self, name: str, record: Record | None) -> Operation:
         key = self._prefix + name.encode()

@@ -82,6 +82,7 @@ class Access(Feature):
         role.life.is_outdated = lambda it: former_names.is_outdated(account.account, it.revision)
         role.requests[OperationCode.ACCOUNT] = account.tell
         role.archived["account"] = archived_account(account)
+        role.inherits.append(account.inherit)
         role.run(account.run)
         role.at_stop(account.save_uses)
         role.run(partial(warn_forever, lambda: account.account, role.catalog.tables))

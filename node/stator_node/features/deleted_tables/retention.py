@@ -140,6 +140,8 @@ class Retention:
 
     def _may_purge(self, table: Table) -> bool:
         role = self._role
+        if table.deletion is not None and table.deletion.is_endless:
+            return False
         is_free = self._is_present(table) and role.life.why_not_collected(table) is None
         return is_free and role.leadership.why_away() is None and self._space.confirms(table)
 

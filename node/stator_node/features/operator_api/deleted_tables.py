@@ -20,6 +20,7 @@ from stator_node.features.operator_api.http_messages import (
     check_members,
     malformed,
 )
+from stator_node.interfaces import ItemStore
 from stator_node.roles.control import ControlRole
 
 UNANNOUNCED_MAX: Final = 200  # The log has the others.
@@ -32,7 +33,14 @@ class OperatorDeletedTables:
         self._settings = Records(role.store, "retention", role.life.storage_failed)
         self._purges = Records(role.store, "early-purge", role.life.storage_failed)  # by TableId
         self._retention.on_early_purge = self._record_purge
-        keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
+        self._apply_period()
+
+    def inherit(self, former: ItemStore) -> None:
+        self._settings.inherit(former)
+        self._apply_period()
+
+    def _apply_period(self) -> None:
+        self._keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
 
     def reconcile(self, rewind: Rewind) -> None:
         """Forget the period after a quorum recovery, since an outdated one may be too short.

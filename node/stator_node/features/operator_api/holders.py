@@ -99,7 +99,7 @@ class Holders:
         if holder.deleted_at is None:
             return False
         if (table := self._catalog.tables.get(name)) is not None:
-            return table.table_id != holder.table_id
+            return holder.table_id not in (table.table_id, table.replaces)
         is_kept = any(each.table_id == holder.table_id for each in self._catalog.kept())
         return not is_kept and self._clock.now() - holder.deleted_at > DELETED_SECONDS
 

@@ -44,7 +44,9 @@
                                 (and the table of each mapping)
     PUT     /v1/triggers/NS/NAME  {"uid", "table", "mapping", "target"}; no target: records wait;
                                 "limit" is that of calls at a time, if there is one, and
-                                "on_failure" the queue or topic for notices of dead letters
+                                "on_failure" the queue or topic for notices of dead letters.
+                                "spec" is a digest, by which an edit ends a pause, and "had_mapping"
+                                tells an object from before its table was replaced
     DELETE  /v1/triggers/NS/NAME  its mapping and its function go
     DELETE  /v1/triggers/NS/NAME/targets  only its function goes, so records wait
 

@@ -53,6 +53,7 @@ class StorageQuotas:
     ) -> None:
         self._catalog, self._life, self._view, self._clock = catalog, life, view, clock
         self._records = Records(store, "quotas", life.storage_failed)
+        self.inherit = self._records.inherit
         self._used: dict[str, int] = {}  # by namespace
         self._uncounted_since: dict[str, float] = {}  # likewise
         marked = (each for each in catalog.tables.values() if each.is_over_quota)

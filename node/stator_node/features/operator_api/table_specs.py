@@ -9,7 +9,7 @@ operator, or this process, has gone meanwhile; a table has one object, and only 
 before it takes its place; while a client's own request for a table is under way
 (`change_requests.py`), no step is taken for that table; an undeleted table begins without a spec;
 a table that has vanished is created again only if the operator says so; a deletion that has not
-begun holds only while the operator repeats it.
+begun holds only while the operator repeats it, and not for a table that replaces its own.
 """
 
 from __future__ import annotations
@@ -230,8 +230,9 @@ class TableSpecs:
             _parsed(wanted.body)
         self._check_object(name, wanted.uid, None)
         holder = replace(self.holders.get(name), uid=wanted.uid)
-        if present is not None and not is_final and not (known and known.deleting):
-            holder = replace(holder, table_id=present.table_id, deleted_at=self._clock.now())
+        if present is not None and not (known and known.deleting):
+            deleted_at = holder.deleted_at if is_final else self._clock.now()
+            holder = replace(holder, table_id=present.table_id, deleted_at=deleted_at)
         if known != wanted:
             self._write(name, wanted, holder)
         self._delete_until[name] = self._clock.monotonic() + DELETION_SECONDS
@@ -334,7 +335,8 @@ class TableSpecs:
                 self._forget(name)
                 return
             is_late = self._clock.monotonic() > self._delete_until[name]
-            if is_late and present.shown_status != "DELETING":
+            is_replaced = present.replaces == self.holders.get(name).table_id
+            if (is_late or is_replaced) and present.shown_status != "DELETING":
                 self._cancel_deletion(present)
                 return
             step = _deletion(desired, present)
@@ -446,7 +448,8 @@ class TableSpecs:
         if is_asked and not holder.withheld and origin is not Origin.OUTDATED:
             return body, []
         present = self._asks.asked_for(name) or desired_table.body_of(table)
-        is_restored = bool(holder.name and not holder.uid) or losses.EXPIRY in holder.withheld
+        is_restored = bool(table.replaces or (holder.name and not holder.uid))
+        is_restored |= losses.EXPIRY in holder.withheld
         parsed = _parsed(present)
         found = losses.losses(desired, parsed, table, is_restored=is_restored)
         withheld = [each for each in found if not is_asked or each in holder.withheld]

@@ -201,6 +201,7 @@ class OperatorTables:
             "partitions": counts.get(name, {"total": 0, "leaderless": 0, "lacking": 0}),
             **({"over_quota": True} if table and table.is_over_quota else {}),
             **({"undeleted": True} if table and table.undeletions else {}),
+            **({"replaces": table.replaces} if table and table.replaces else {}),
             **({"scaling": {"reason": scaling[0], "message": scaling[1]}} if scaling else {}),
             **({"check": {"ended_at": check[0], "result": check[1]}} if check else {}),
         }

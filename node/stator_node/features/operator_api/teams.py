@@ -34,6 +34,7 @@ class Teams:
         self._records = Records(store, "teams", life.storage_failed)
         # The namespace of the Table object that waits for a table of this name.
         self.waiting_for: Callable[[str], str | None] = lambda _: None
+        self.inherit = self._records.inherit
         life.owner_of_new, life.owner_of_replica = self.owner_of_new, self.owner_of_replica
 
     @property

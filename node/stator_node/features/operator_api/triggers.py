@@ -43,7 +43,8 @@ from stator_node.interfaces import Clock, StorageFailed
 
 _REQUIRED: Final = {"uid": str, "table": str, "mapping": dict}
 _TARGETS: Final = {"target": dict, "on_failure": dict}
-_PUT: Final = _REQUIRED | _TARGETS | {"limit": int, "continues": bool, "team": str}
+_PAST: Final = {"spec": str, "had_mapping": bool}
+_PUT: Final = _REQUIRED | _TARGETS | _PAST | {"limit": int, "continues": bool, "team": str}
 _WITH_SCHEME: Final = {"url": str, "secrets": dict, "timeout_seconds": int}
 _TARGET: Final = {"url": str, "protocol": str, "timeout_seconds": int, "headers": dict}
 
@@ -91,6 +92,8 @@ class OperatorTriggers:
         progress = {name: getattr(known.progress, name) for name in shown}
         # Whoever may read the object's status need not be allowed to read the items.
         progress["last_error"] = known.progress.last_error and WITHOUT_ANSWER
+        if triggers[-1].paused_for is not None:
+            progress["is_paused"] = True
         return {"uuid": triggers[0].uuid, "counts": dict(known.counts), **progress}
 
     async def delete(self, request: OperatorRequest) -> Members:
@@ -116,6 +119,7 @@ class OperatorTriggers:
         self, owner: str, members: Members, target: Target | None, on_failure: Target | None
     ) -> None:
         await self._resume_kept(owner, members)
+        paused_for = self._paused_for(owner, members)
         if any(_is_moved(each, members, target) for each in self._service.of_owner(owner)):
             self._first(owner, members, target)  # A wrong spec must leave the old triggers.
         # First, or the records of an earlier object of this name could reach this one's target.
@@ -127,11 +131,20 @@ class OperatorTriggers:
             self._bind(owner, target, on_failure)
             wanted = [self._first(owner, members, target)]
         limit, team = members.get("limit"), members.get("team")
-        wanted = [replace(trigger, limit=limit, team=team) for trigger in wanted]
+        wanted = [replace(it, limit=limit, team=team, paused_for=paused_for) for it in wanted]
+        if paused_for is not None:
+            wanted = [replace(trigger, is_enabled=False) for trigger in wanted]
         if changed := [trigger for trigger in wanted if self._differs(trigger)]:
             await self._service.save(*changed)
         if not objects.follows(wanted[-1], self._table(members)):
             self._streamed(members)  # This says why. The earlier records are still sent.
+
+    def _paused_for(self, owner: str, members: Members) -> str | None:
+        self._service.follow_replacements()
+        table = self._visible(members)
+        has_lost_them = bool(members.get("had_mapping") and table and table.replaces)
+        stored = self._service.of_owner(owner)
+        return objects.paused_for(stored, members.get("spec", ""), has_lost_them=has_lost_them)
 
     async def _resume_kept(self, owner: str, members: Members) -> None:
         kept = self._service.kept.of_owner(owner)

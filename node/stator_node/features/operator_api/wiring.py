@@ -70,6 +70,7 @@ def serve(
     handlers |= objects.handlers()
     role.archived["objects"] = objects.archived()
     quotas = StorageQuotas(role.store, role.catalog, role.life, data.view, role.clock)
+    role.inherits += teams.inherit, quotas.inherit, deleted.inherit
     role.add_metrics(quotas.families)
     role.run(quotas.run)
     handlers["PUT", "quotas", 1] = quotas.put

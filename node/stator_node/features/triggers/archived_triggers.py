@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from dataclasses import replace
 from typing import Final
 
 from stator_core import records
@@ -23,7 +22,7 @@ from stator_core.json_types import Json
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.kinesis_destinations import Destination
 from stator_node.engine.storage.records import Records
-from stator_node.features.triggers.destinations import Destinations
+from stator_node.features.triggers.destinations import Destinations, as_restored
 from stator_node.features.triggers.service import ROUND_SECONDS, TriggerService
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import rest
@@ -34,7 +33,6 @@ logger = logging.getLogger(__name__)
 
 KIND: Final = "restored-triggers"
 VERSION: Final = 1
-RESTORED: Final = "The pool was restored from the archive: enable it again"
 
 
 class ArchivedTriggers:
@@ -61,8 +59,7 @@ class ArchivedTriggers:
             if mappings.is_mapping(each) and not each.owner and each.ended is None:
                 offered[each.table_name]["mappings"].append(trigger_json(each))
         for name, destination in self._destinations.enabled():
-            ended = replace(destination, status="DISABLED", description=RESTORED)
-            offered[name]["destinations"].append(records.to_json(ended))
+            offered[name]["destinations"].append(records.to_json(as_restored(destination)))
         return dict(offered)
 
     def restore(self, archived: ByName) -> None:

@@ -97,6 +97,13 @@ class DeadLetterKeeping:
         if record != (made := {"table_id": table.first_table_id, "is_ready": is_ready}):
             self._records.save({name: made})
 
+    def follow_replacements(self) -> None:
+        """Adopt the tables that have replaced those made here. Raises StorageFailed."""
+        for name, record in list(self._records.items()):
+            table = self._catalog.tables.get(name)
+            if table is not None and table.replaces and table.replaces == record["table_id"]:
+                self._records.save({name: record | {"table_id": table.first_table_id}})
+
     def archived(self) -> ByName:
         ready = (name for name, it in self._records.items() if it["is_ready"] and self._own(name))
         return {name: {"version": 1} for name in ready}

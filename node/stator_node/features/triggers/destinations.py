@@ -42,6 +42,12 @@ LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is unavailab
 DRAIN_SECONDS: Final = 10.0  # so long Disable waits for the changes before it
 NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
+RESTORED: Final = "Its table was restored: enable it again"
+ENABLED: Final = ("ENABLING", "ACTIVE", "UPDATING")
+
+
+def as_restored(destination: Destination) -> Destination:
+    return replace(destination, status="DISABLED", description=RESTORED)
 
 
 class Destinations:
@@ -69,7 +75,7 @@ class Destinations:
         """Yield each enabled destination with its table's name."""
         for table_id, record in self._records.items():
             newest = self._known(table_id)[0]
-            if newest.status in ("ENABLING", "ACTIVE", "UPDATING") and self._table(table_id):
+            if newest.status in ENABLED and self._table(table_id):
                 yield record["table_name"], newest
 
     def restore(self, table: Table, ended: Destination) -> None:
@@ -136,6 +142,7 @@ class Destinations:
         newest = self._known(table_id)[0]
         try:
             if (table := self._table(table_id)) is None:
+                self._pass_on(table_id, newest)
                 await self._delete_trigger(newest)
                 self._records.save({table_id: None})
             elif (settled := await self._settled(table, newest)) is not None:
@@ -151,6 +158,12 @@ class Destinations:
             self._waits_for[table_id] = str(error)
         finally:
             del self._working[table_id]
+
+    def _pass_on(self, table_id: str, newest: Destination) -> None:
+        """Show an enabled destination as disabled on the table that has replaced its own."""
+        table = self._catalog.tables.get(self._records[table_id]["table_name"])
+        if table is not None and table.replaces == table_id and newest.status in ENABLED:
+            self.restore(table, as_restored(newest))
 
     async def _settled(self, table: Table, destination: Destination) -> Destination | None:
         """Return the destination in its final state, or None until all leaders follow it."""

@@ -341,7 +341,9 @@ class TriggerService:
             status = self.statuses[first.uuid]
             is_sent = status.is_settled and status.is_complete and not status.progress.has_more
             has_expired = self._clock.now() - first.ended >= STREAM_RETENTION_SECONDS
-            if is_sent or has_expired or self._is_withheld(first):
+            table = self.last_table_of(first)
+            is_lost = bool(table and table.deletion and table.deletion.is_partly_lost)
+            if is_sent or has_expired or is_lost or self._is_withheld(first):
                 self.store_counts()  # It logs the last losses.
                 self._remove(first.uuid)
 
@@ -381,7 +383,25 @@ class TriggerService:
         self._note_ends()
         return []
 
+    def follow_replacements(self) -> None:
+        """Move each mapping, disabled, to the table that has replaced its own.
+
+        It keeps its UUID, and so its dead letters. Raises StorageFailed.
+        """
+        for trigger in list(self.triggers.values()):
+            table = self._catalog.tables.get(trigger.table_name)
+            if table is None or table.replaces != trigger.table_id or trigger.ended is not None:
+                continue
+            if trigger.owner or (mappings.is_mapping(trigger) and table.stream_view):
+                move = objects.moved if trigger.owner else mappings.restored
+                self._store(move(trigger, table, self._clock.now()))
+                self.statuses[trigger.uuid] = Status(counts=self.statuses[trigger.uuid].counts)
+                self._announce()
+                logger.warning("trigger %s is disabled: %s was replaced", trigger.uuid, table.name)
+
     def _note_ends(self) -> None:
+        self.follow_replacements()
+        self._dead_letters.follow_replacements()
         for trigger in list(self.triggers.values()):
             table, label = self.table_of(trigger), trigger.feed.stream_label
             streams = table and table.stream_view and table.latest_stream_label

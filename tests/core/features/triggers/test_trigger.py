@@ -27,7 +27,7 @@ GOLDEN = (
     '"record_age_seconds":-1,"bisects":false,"tumbling_window_seconds":0,'
     '"reports_failures":false,"patterns":["p"],"has_microseconds":false},'
     '"is_enabled":true,"shown":{},"owner":"","ended":null,'
-    '"qualifier":null,"tags":{},"limit":null,"place":"","number":0,"team":null}'
+    '"qualifier":null,"tags":{},"limit":null,"place":"","number":0,"team":null,"paused_for":null}'
 )
 
 
@@ -36,6 +36,7 @@ def test_golden_bytes():
 
     assert trigger_of(orjson.loads(GOLDEN)) == trigger
     assert orjson.dumps(trigger_json(trigger)).decode() == GOLDEN
+    assert trigger_of(orjson.loads(GOLDEN.replace(',"paused_for":null', ""))) == trigger
 
 
 def test_a_definition_travels_with_its_headers_and_never_prints_them():

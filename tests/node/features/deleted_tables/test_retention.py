@@ -1,8 +1,12 @@
 """Kept tables go when their time is over, and no wrong clock hurries that."""
 
+import orjson
 import pytest
 
+from stator_core.features.deleted_tables import bounds
 from support.deleted_tables.keeping_role import KeepingRole
+from support.deleted_tables.replacing import keep_endlessly
+from support.one_node import table_body
 from support.virtual_time import run
 
 MINUTE, YEAR = "--keep-deleted-seconds=60", 365 * 86_400
@@ -65,5 +69,22 @@ def test_sixty_tables_outlast_their_deleted_namesakes(tmp_path):
         async with KeepingRole(tmp_path).running("--keep-deleted-seconds=3600") as it:
             await it.churn(*names, *names)
             assert sorted(await it.kept_after(100)) == sorted(names * 2)
+
+    run(main())
+
+
+def test_only_a_person_purges_a_table_that_is_kept_without_an_end(tmp_path, monkeypatch):
+    monkeypatch.setattr(bounds, "TABLES_MAX", 0)
+
+    async def main():
+        async with KeepingRole(tmp_path).running(MINUTE) as it:
+            await it.call("CreateTable", **table_body())
+            keep_endlessly(it.role.catalog, it.role.life, "Music", it.role.clock.now())
+            it.ahead = YEAR
+            assert await it.kept_after(200) == ["Music"]
+            [listed] = orjson.loads(await it.call("StatorListDeletedTables"))["DeletedTables"]
+            assert listed["KeptUntilDateTime"] is None
+            await it.call("StatorPurgeTable", TableName="Music")
+            assert await it.kept_after(5) == []
 
     run(main())

@@ -80,7 +80,7 @@ def test_they_come_back_disabled_and_a_mapping_misses_no_write_of_the_new_pool()
             "LastModified": after["LastModified"],
         }
         ended = {"StreamArn": ARN, "DestinationStatus": "DISABLED"}
-        why = {"DestinationStatusDescription": archived_triggers.RESTORED}
+        why = {"DestinationStatusDescription": destinations.RESTORED}
         assert await new.destinations() == [ended | why]
         assert new.handling.events == new.kinesis.taken == []
 

@@ -167,6 +167,12 @@ class AccountStore:
         self._bytes = _size({name: self._records[name] for name in self._made})
         self._publish()
 
+    def inherit(self, former: ItemStore) -> None:
+        """Take over what the operator had declared to a predecessor, until it declares again."""
+        theirs = Records(former, "account", lambda _: None)
+        if _DECLARED in theirs and _DECLARED not in self._records:
+            self.declare(theirs[_DECLARED], keep=True)
+
     def operations(self) -> dict[str, ApiOperation]:
         return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
 

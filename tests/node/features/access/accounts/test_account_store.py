@@ -269,3 +269,16 @@ def test_any_user_that_is_not_the_archived_one_is_in_the_way_of_a_restore():
     offered = archived_account(with_users("ann", "bob")).offer()
     why = archived_account(with_users("Ann", "cy")).obstacle(offered)
     assert "its own users/Ann, users/cy: delete them" in why
+
+
+def test_a_successor_inherits_what_was_declared_unless_it_has_a_declaration():
+    def account(store):
+        return AccountStore(store, pytest.fail, ManualClock(), "111122223333")
+
+    former, heir = MemoryItemStore(), account(MemoryItemStore())
+    account(former).declare(DECLARED, keep=True)
+    heir.inherit(former)
+    assert "KEY" in heir.account.keys
+    heir.declare({}, keep=True)
+    heir.inherit(former)
+    assert not heir.account.keys

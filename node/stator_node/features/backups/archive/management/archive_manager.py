@@ -300,6 +300,8 @@ class ArchiveManager:
         fed = {each.archive_timeline for each in self.shared.fed_tables()}
         kept = {each.table_id for each in self._catalog.kept()}
         for name, timeline in list(self._record.timelines.items()):
+            if name not in fed and self._points.waiting_on(name):
+                self._tidy(name)  # They are whole by now, or will never be.
             if name in fed or not timeline.days:
                 continue
             if not timeline.ended:

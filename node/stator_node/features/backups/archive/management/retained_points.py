@@ -98,11 +98,11 @@ class RetainedPoints:
         self._record.save_retained_point(point)
         await self.verify(point)
 
-    async def verify(self, point: RetainedPoint) -> bool:
+    async def verify(self, point: RetainedPoint, cause: str = "") -> bool:
         """Record a waiting or whole point as the store has it: whole and with a copy, or failed.
 
         Call this once the partitions have archived up to the point. Returns False if it has failed.
-        Raises StoreFailed and StorageFailed.
+        The message of that begins with `cause`. Raises StoreFailed and StorageFailed.
         """
         try:
             # Bundles are deleted soon, so a point of our own must be whole by segments alone.
@@ -111,7 +111,7 @@ class RetainedPoints:
             whole = replace(point, whole_at=await reader.check_complete(point.moment))
         except NotRestorable as error:
             if not isinstance(error.__cause__, KeyMissing):
-                self.fail(point, str(error))
+                self.fail(point, f"{cause}{error}")
                 return False
             if not point.whole_at:  # A new key reaches one pod after another.
                 raise error.__cause__ from None

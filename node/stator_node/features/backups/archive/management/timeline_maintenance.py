@@ -52,6 +52,7 @@ STORED_SECONDS = 3.0  # A store that works has every change this long after its 
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
 AGING_RATE_MAX = 1.1
 REQUESTS_AT_ONCE = 4
+CUT_OFF = "its table was purged or replaced before the archive had all of it: "
 
 
 @dataclass
@@ -363,7 +364,7 @@ class TimelineMaintenance:
                     await write_missing_segments(
                         shared.archive, shared.bundles(self.name), self.name
                     )
-                if not await shared.retained_points.verify(point):
+                if not await shared.retained_points.verify(point, "" if is_stored else CUT_OFF):
                     self._base_due.set()  # A new base frees later moments from the damaged object.
                 shared.news.set()
         if self.is_untidy or self._emptied_at is not None:
