@@ -74,7 +74,7 @@ class Timeline:
     def waiting_on(self, _line):
         return self.waiting
 
-    async def verify(self, point):
+    async def verify(self, point, _cause):
         self.whole.append(point.name)
         return True
 
