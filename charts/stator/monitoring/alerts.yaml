@@ -194,7 +194,7 @@ groups:
           severity: critical
         annotations:
           runbook_url: docs/production/playbook.md#statorrepairslow
-          summary: Data in namespace {{ $labels.namespace }} has had fewer than three copies for over half an hour.
+          summary: Data in namespace {{ $labels.namespace }} has lacked a copy for over half an hour.
           description: The next loss may stop its writes. `kubectl stator status` shows each move's rate and time left, or what the repair waits for.
       - alert: StatorSupervisorSilent
         expr: >-

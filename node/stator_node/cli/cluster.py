@@ -230,7 +230,7 @@ def _format_level(status: Any) -> str:
 def _lacking(status: Any) -> str:
     if (seconds := status.get("under_replicated_seconds")) is None:
         return ""
-    return f"Some data has had fewer than three copies for {duration(seconds)}.\n"
+    return f"Some data has lacked a copy for {duration(seconds)}.\n"
 
 
 def _lost_quorum(status: Any) -> str:

@@ -58,7 +58,7 @@ def test_a_repair_shows_bytes_rate_time_left_and_how_long_a_copy_is_lacking(tmp_
         assert re.search(
             r"^Music .* [\d.]+ [KM]B of [\d.]+ MB +[\d.]+ [KM]B/s +\d+ (s|min)", text, re.M
         )
-        assert "Some data has had fewer than three copies for" in text
+        assert "Some data has lacked a copy for" in text
         assert lacking_seconds() >= 3
         wait_for(lambda: lacking_seconds() == 0 or None, "the repair", seconds=60)
         assert ask("status")["moves"] == []

@@ -52,7 +52,7 @@ def test_a_node_shows_what_it_still_holds_and_how_long_it_is_silent(node, words)
             {"epoch": 3, "system": {"leader": None, "replicas": MEMBERS}},
             "epoch 3, led by nobody; replicas (lag): a (0), n2 (silent, learning)",
         ),
-        ({"under_replicated_seconds": 0}, "fewer than three copies"),
+        ({"under_replicated_seconds": 0}, "lacked a copy"),
         ({"moves": [MOVE]}, "the control store 1 - n2 - - -"),
     ],
 )

@@ -21,7 +21,7 @@ import json
 import random
 from collections import Counter
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 
 import pytest
@@ -34,6 +34,7 @@ from simulation.histories import history, linearizability
 from simulation.machines.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition import head
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.partition_call import refused_error
@@ -189,7 +190,7 @@ async def _unless(name: str, asked):
 
 
 class Run:
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, nodes: int | None = None) -> None:
         self.plot, chance = PLOTS[seed % len(PLOTS)], random.Random(f"control {seed}")
         timeout = chance.choice((300, 1_000))
         settings = Settings(
@@ -201,6 +202,7 @@ class Run:
             snapshot_files_from_bytes=random.Random(f"files {seed}").choice((0, 1 << 20)),
         )
         shape = Shape(nodes=3 if self.plot == "zones" else chance.choice((3, 6)), settings=settings)
+        shape = replace(shape, nodes=nodes or shape.nodes)
         self.pool = ControlWorld(seed, shape, supervisors=chance.choice((2, 2, 3)))
         self.world = self.pool.world
         has_gray = seed // len(PLOTS) % 2 and self.plot != "turns"
@@ -305,7 +307,8 @@ class Run:
     def _until_whole(self) -> None:
         def is_whole() -> bool:
             held = Counter(of.partition_id for _, of in self.pool.hosted() if _votes(of))
-            return bool(held) and set(held.values()) == {3}
+            wanted = 5 if self.pool.shape.nodes >= 9 else 3
+            return held.pop(SYSTEM_PARTITION, 0) == wanted and set(held.values()) <= {3}
 
         for _ in range(240):
             self.pool.run(0.25)
@@ -341,8 +344,8 @@ def _doze(node) -> None:
     node.world.after(5.0, node.thaw)
 
 
-def run(seed: int) -> Report:
+def run(seed: int, nodes: int | None = None) -> Report:
     """Whatever it raises tells the seed."""
-    one = Run(seed)
+    one = Run(seed, nodes)
     with ending(one.world):
         return one()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+from collections import Counter
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -131,13 +132,14 @@ class ControlWorld(ClusterWorld):
         }
 
     def why_not_calm(self) -> str:
-        """Empty once one leads on three equal replicas, which hold what its copy holds."""
+        """Empty once one leads on well-spread equal replicas, which hold what its copy holds."""
         if (leader := self.leader) is None:
             return "no supervisor leads on the system partition"
         if passing := [name for name, of in leader.catalog.tables.items() if of.status != "ACTIVE"]:
             return f"tables are in passing states: {passing}"
         replicas = self.system_replicas()
-        if len(replicas) != 3 or len({node.zone for node, _ in replicas}) != 3:
+        spread = sorted(Counter(node.zone for node, _ in replicas).values())
+        if spread != ([1, 2, 2] if self.shape.nodes >= 9 else [1, 1, 1]):
             return f"the system partition is on {[node.name for node, _ in replicas]}"
         copy = dict(leader.node.disk.cursor("meta", b"", b"\xff"))
         del copy[COPY_OF_KEY]

@@ -23,6 +23,12 @@ def test_every_promise_holds_under_faults(control_seed, clean_run):
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(8))
+def test_every_promise_holds_with_five_voters(seed):
+    assert control_run.run(seed, nodes=9).outcomes["ok"] > 10
+
+
+@pytest.mark.thorough
 def test_runs_are_rich_enough_to_prove_something(clean_run):
     reports = [clean_run(control_run, seed) for seed in (0, 1, 3, 6)]
     assert sum(each.epochs for each in reports) > 10

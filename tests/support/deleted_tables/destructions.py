@@ -44,10 +44,11 @@ GUARDED = {
         ),
     ),
     "recorded deletion": Guarded(  # An entry there becomes the evidence `DeletionRecorded`.
-        r"\w*record\.gone|\w*\._record_gone",
+        r"\w*record\.gone|\w*\._?record_gone",
         ("supervisor/deleted_tables _destroy_partitions",),
         others=(
-            "supervisor/supervisor __init__ _execute _left_over _record_gone _note_index_gone",
+            "supervisor/supervisor __init__ _execute _facts _left_over record_gone",
+            "supervisor/supervisor _note_index_gone",
             "supervisor/deleted_tables __init__",
             "supervisor/recoveries take_over",
         ),
@@ -159,4 +160,4 @@ GUARDED = {
 }
 
 # The kinds of evidence that another module than their own constructs.
-MADE_ELSEWHERE = {"DeleteStray": "placement/tables clear_stray"}
+MADE_ELSEWHERE = {"DeleteStray": "placement/tables clear_stray _clear_abandoned"}

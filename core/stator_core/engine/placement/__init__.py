@@ -8,7 +8,8 @@ partition's majority or deletes data that is still needed. It holds because:
 
 - Members and ranges are changed only where the leader's report can be believed (`view.py`).
 - A copy is added as a learner, and has caught up before the one it replaces leaves (`replicas.py`).
-  A replica is deleted only if its table is, or nothing needs its data or vote (`leftovers.py`).
+  A replica is deleted only if its table is, nothing needs its data or vote (`leftovers.py`), or a
+  person has given up its client tokens (`renewals.py`).
 - A partition has one action at a time. `ledger.py` counts those in flight and those already planned
   as done, so two rules never count on the same copy or the same free space.
 - A change names the epochs that it was planned for, and the leader refuses it if they have moved

@@ -5,8 +5,8 @@ MarkTableDeleted, DeleteStray, RemoveNode.
 
 Invariants: partitions are created only for a CREATING table, and each range is recorded once. A gap
 in any other table is an outage to report, never a hole to fill. A replica is deleted only if its
-table is, or `leftovers.py` finds that nothing needs it. Partitions of an unknown table stay, so
-that losing the catalog does not lose the tables too.
+table is, `leftovers.py` finds that nothing needs it, or it is abandoned (`renewals.py`). Partitions
+of an unknown table stay, so that losing the catalog does not lose the tables too.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from stator_core.engine.partitions.descriptor import (
 )
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.leftovers import why_keep
+from stator_core.engine.placement.renewals import is_abandoned
 from stator_core.engine.placement.types import (
     AddLearner,
     CreatePartition,
@@ -243,6 +244,10 @@ class TableRules:
     def clear_stray(self, report: ReplicaReport) -> None:
         """Delete a replica that is no longer a member, if nothing could need it."""
         descriptor = report.descriptor
+        table = self.view.tables[descriptor.table_identifier]
+        if table.tokens_start and is_abandoned(descriptor, table.recorded):
+            self._clear_abandoned(report)
+            return
         led = self.view.led.get(descriptor.partition_id)
         is_member = led is not None and report.replica_id in led.members
         if is_member or descriptor.partition_id in self.ledger.touched:
@@ -262,6 +267,14 @@ class TableRules:
                     report.node_id,
                     report.replica_id,
                 )
+            )
+
+    def _clear_abandoned(self, report: ReplicaReport) -> None:
+        key, identifier = report.descriptor.partition_id, report.descriptor.table_identifier
+        is_silent = self.view.state_of(report.node_id) is NodeState.SUSPECT
+        if not is_silent and key not in self.ledger.touched:
+            self.ledger.decide(
+                DeleteStray(key, identifier, report.node_id, report.replica_id, is_abandoned=True)
             )
 
     # -------------------------------------------------------------------------------------- nodes

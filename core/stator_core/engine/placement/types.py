@@ -145,7 +145,7 @@ class TableSpecification:
     tokens_start: int | None = None
     has_shards: bool = False
     partitions_on_creation: int = 1  # 0: none is made yet
-    recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
+    recorded: tuple[PartitionDescriptor, ...] = ()  # its CreatePartitions or renewals on record
     is_in_memory: bool = False
     partitions_for_units: int = 1
     may_cut_at_keys: bool = False
@@ -296,15 +296,21 @@ class DeletePartition:
 
 @dataclass(frozen=True, slots=True)
 class DeleteStray(Evidence):
-    """Throw away a replica that its group removed while the node was unavailable."""
+    """Throw away a replica that its group removed while the node was unavailable.
+
+    `is_abandoned`: instead, it has client tokens whose range has begun anew (`renewals.py`).
+    """
 
     partition_id: int
     table_identifier: int
     node_id: str
     replica_id: int
+    is_abandoned: bool = field(default=False, repr=False)
 
     @property
     def reason(self) -> str:
+        if self.is_abandoned:
+            return "a person has given up its client tokens, and their new partition is on record"
         return "newer partitions hold all its keys, each with a leader and a sound majority"
 
 

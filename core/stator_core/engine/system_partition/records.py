@@ -16,7 +16,7 @@ from typing import Final
 
 from xxhash import xxh3_64_digest
 
-from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.engine.partitions.descriptor import WHOLE_SPACE, PartitionDescriptor, new_partition
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_BYTES, IDENTIFIER_BYTES, PREFIX_BYTES
@@ -78,4 +78,9 @@ def first_state(node_ids: tuple[str, ...]) -> PartitionState:
     descriptor = new_partition(
         SYSTEM_PARTITION, SYSTEM_NAME, SYSTEM_IDENTIFIER, WHOLE_SPACE, node_ids
     )
+    return state_of(descriptor)
+
+
+def state_of(descriptor: PartitionDescriptor) -> PartitionState:
+    """Return the first state of a partition with the system partition's identifier."""
     return PartitionState(descriptor, _TABLE)

@@ -97,7 +97,7 @@ def _of_partitions(pool: Json) -> Iterator[Finding]:
         yield finding("NoLeader", f"without a leader: {_partitions(pool, 'NO_LEADER')}")
     if states["LACKS_COPY"]:
         lacking = _partitions(pool, "LACKS_COPY")
-        yield finding("ReplicasLacking", f"with fewer than three copies: {lacking}")
+        yield finding("ReplicasLacking", f"lacking a copy: {lacking}")
     elif not states["NO_LEADER"] and len(_zones(pool)) < ZONES:
         yield finding("ReplicasLacking", f"nodes answer in {len(_zones(pool))} of {ZONES} zones")
     if moves := pool.get("MoveCount") or states["MOVING"]:

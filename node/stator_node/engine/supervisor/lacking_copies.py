@@ -1,4 +1,4 @@
-"""Tracks for how long, without a break, some partition has had fewer than three good copies.
+"""Tracks for how long, without a break, some partition has lacked a good copy.
 
 The metric, the status and the console show the seconds. The start is recorded once it is a few
 seconds old, so the next supervisor counts on from it, and an election or a split costs no write.
@@ -43,5 +43,5 @@ class LackingCopies:
                 self._record.write(self._store)
 
     def families(self) -> Iterator[Family]:
-        said = "for how long some partition has had fewer than three good copies; 0 while none has"
+        said = "for how long some partition has lacked a good copy; 0 while none has"
         yield Family("stator_under_replicated_seconds", "gauge", said, one(self.seconds or 0))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
@@ -44,7 +45,7 @@ def specified_tables(
     cut_at_keys = {
         index.identifier for table in with_items for index in table.global_secondary_indexes
     }
-    tables = [SYSTEM]
+    tables = [replace(SYSTEM, recorded=tuple(recorded.get(SYSTEM_IDENTIFIER, ())))]
     every = *catalog.tables.values(), *catalog.deleted.values()
     named = [it for each in every if each.deletion is None for it in _of_named(each)]
     deleted = {it[1]: it for each in every if each.deletion for it in _of_deleted(each, view)}

@@ -121,8 +121,13 @@ def _numbered_cuts(descriptors: Iterable[PartitionDescriptor]) -> dict[tuple[int
 
 
 def system_of(view: ClusterView, now: float) -> list[Report]:
-    """Return the lines of the system partition and of the tokens' own, as far as reported."""
-    return partitions_with(view, now, (SYSTEM_IDENTIFIER,))
+    """Return the lines of the system partition and of the tokens' own, as far as reported.
+
+    A silent node's last report may have one whose hashes have gone to another since.
+    """
+    current = {each.descriptor.partition_id for each in view.map_of(SYSTEM_IDENTIFIER).segments}
+    lines = partitions_with(view, now, (SYSTEM_IDENTIFIER,))
+    return [line for line in lines if line["partition_id"] in current]
 
 
 def moves_of(view: ClusterView) -> list[Report]:

@@ -16,7 +16,7 @@ import contextlib
 import logging
 import math
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -65,6 +65,7 @@ from stator_node.engine.supervisor.maintenance import Merges, Scrubs
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.supervisor.specification import made_before, specified_tables
+from stator_node.engine.supervisor.token_renewal import TokenRenewal
 from stator_node.engine.supervisor.unsplittable_keys import UnsplittableKeys
 from stator_node.engine.supervisor.warming import Warming
 from stator_node.engine.system_partition.client import StoreAway
@@ -144,8 +145,9 @@ class Supervisor:
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self.actions)
-        self.deleted_tables = DeletedTables(catalog, view, self._record_gone)
+        self.deleted_tables = DeletedTables(catalog, view, self.record_gone)
         self._empty_replicas = EmptyReplicas(catalog, view, self.actions)
+        self._token_renewal = TokenRenewal(self._record, store, view, self.actions)
         self.merges = Merges(view, self.actions, clock)
         self.scrubs = Scrubs(view, self.actions, clock)
         self.unsplittable_keys = UnsplittableKeys(view.problems, clock)
@@ -266,7 +268,8 @@ class Supervisor:
         copied = [each.rebuilding for each in reports]
         causes = [[it.cause for it in each.problems] for each in reports]
         nodes = self.membership.states(), self.membership.peers_with_store
-        return self._view.changes, catalog.revision, nodes, tables, wishes, copied, causes
+        recorded = self._record.gone, self._record.next_partition_id
+        return self._view.changes, catalog.revision, recorded, nodes, tables, wishes, copied, causes
 
     def _plan(self) -> None:
         """Run the planner and begin its actions. With thousands of partitions this is slow."""
@@ -333,6 +336,14 @@ class Supervisor:
         """
         self._take_on([action])
         return await self._execute(action)
+
+    async def renew_tokens(self, partition_ids: Collection[int]) -> bool:
+        """Give up these partitions of client tokens, and any of which no replica is left.
+
+        Only a person may decide that. Repeat it until it returns True: then their ranges are served
+        again, without the old tokens. Raises StorageFailed.
+        """
+        return await self._token_renewal.renew(partition_ids)
 
     @property
     def next_partition_id(self) -> int:
@@ -488,8 +499,11 @@ class Supervisor:
             record.write(self._store)
         self._in_flight += [InFlight(action, self._clock.now()) for action in actions]
 
-    def _record_gone(self, identifiers: Iterable[int]) -> None:
-        """Replicas of an unknown table are left alone, so an absent node would keep its own."""
+    def record_gone(self, identifiers: Iterable[int]) -> None:
+        """Have the replicas of these tables or indexes destroyed, whenever they appear.
+
+        Those of an unknown table are otherwise left alone. Raises StorageFailed.
+        """
         record = self._record
         gone = record.gone.including(identifiers)
         recorded = {
@@ -501,5 +515,5 @@ class Supervisor:
 
     def _note_index_gone(self, identifier: int) -> None:
         """Note that no node that answers has anything left of a deleted index."""
-        self._record_gone([identifier])
+        self.record_gone([identifier])
         self.gone.add(identifier)

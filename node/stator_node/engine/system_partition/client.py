@@ -21,7 +21,7 @@ from stator_node.engine.system_partition import messages
 from stator_node.interfaces import StorageFailed
 
 ANSWER_SECONDS: Final = 3.0  # an election is over by then
-AWAY: Final = "the control store cannot be reached: most of its three replicas are unavailable"
+AWAY: Final = "the control store cannot be reached: most of its replicas are unavailable"
 
 
 class StoreAway(StorageFailed):

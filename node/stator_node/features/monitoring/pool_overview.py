@@ -16,7 +16,8 @@ from typing import Final, NamedTuple
 import orjson
 
 from stator_core.engine.partitions.descriptor import Role
-from stator_core.engine.placement.types import NodeState
+from stator_core.engine.placement.copies import LARGE_POOL_SYSTEM_COPIES
+from stator_core.engine.placement.types import COPIES, NodeState
 from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.json_types import Members
@@ -43,7 +44,6 @@ SHAPE: Final = Structure(
 PAGE: Final = 50  # An answer lists so many tables, partitions, moves, problems or reasons.
 HOTTEST: Final = 5
 NODES_MAX: Final = 300
-COPIES: Final = 3
 SLICE: Final = 250  # partitions in one iteration of the loop
 REST_SECONDS_MIN: Final = 1.0
 REST_SECONDS_MAX: Final = 10.0
@@ -222,12 +222,15 @@ def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partitio
     newest = max(leaders or heard or replicas, key=lambda it: (it.term, it.applied))
     descriptor = newest.descriptor
     there = {each.replica_id for each in heard if not each.rebuilding}
+    whole = COPIES, LARGE_POOL_SYSTEM_COPIES
     if not leaders:
         state = NO_LEADER
-    elif sum(each.replica_id in there for each in descriptor.voters) < COPIES:
+    elif sum(each.replica_id in there for each in descriptor.voters) < max(
+        COPIES, len(descriptor.voters)
+    ):
         state = LACKS_COPY
     else:
-        state = MOVING if len(descriptor.replicas) > COPIES else WHOLE
+        state = WHOLE if len(descriptor.replicas) in whole else MOVING
     name = "" if descriptor.table_identifier == SYSTEM_IDENTIFIER else descriptor.table_name
     name += DELETED_MARK if newest.table.status == DELETED else ""
     return Partition(name, state, newest, heard, sum(_heat(each) for each in heard))

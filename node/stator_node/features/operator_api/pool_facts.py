@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from stator_core.engine.placement.types import Configuration, NodeState
+from stator_core.engine.placement.types import COPIES, Configuration, NodeState
 from stator_core.engine.placement.view import majority
 from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -22,20 +22,19 @@ from stator_core.problems import Cause, PartProblem
 StatusRow = dict[str, Any]
 Place = tuple[int, int]  # a hash, and the number of a cut among its keys or 0
 
-REPLICATION = 3  # DynamoDB's: one replica in each of three zones
 LAG_ENTRIES_MAX = Configuration().caught_up_entries
 SERVING_STATES = frozenset({"ALIVE", "DRAINING"})
 
 
 def is_lacking(partition: StatusRow, states: dict[str, str]) -> bool:
-    """Return whether a partition lacks a leader, or three voters that serve and keep up.
+    """Return whether a partition lacks a leader or three voters, or one does not serve and keep up.
 
     `states` has the name of each node's `NodeState`.
     """
     if partition["leader"] is None:
         return True
     voters = [each for each in partition["replicas"] if each["role"] == "VOTER"]
-    return len(voters) < REPLICATION or not all(_is_good(each, states) for each in voters)
+    return len(voters) < COPIES or not all(_is_good(each, states) for each in voters)
 
 
 def _is_good(replica: StatusRow, states: dict[str, str]) -> bool:

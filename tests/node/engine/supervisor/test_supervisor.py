@@ -257,7 +257,7 @@ async def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch
         with monkeypatch.context() as away:
             away.setattr(cluster.store, "write", refuse)
             with pytest.raises(StorageFailed):
-                cluster.supervisor._record_gone([1])
+                cluster.supervisor.record_gone([1])
 
         assert not cluster.supervisor.specification().deleted_tables
 

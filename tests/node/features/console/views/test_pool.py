@@ -85,9 +85,7 @@ def test_copies_that_are_being_made_show_their_bytes_rate_and_time_left():
 
     text = shown_of(answer).text
 
-    assert (
-        "3 partitions lack a copy. Some data has had fewer than three copies for 1 h 2 min" in text
-    )
+    assert "3 partitions lack a copy. Some data has lacked a copy for 1 h 2 min" in text
     assert "100 z1 z3 1.0 GB of 3.0 GB 10.0 MB/s 3 min 25 s" in text
     assert "101 z1 z3 1.0 GB of 3.0 GB 0 bytes/s \N{EN DASH}" in text
     assert text.count("z3 is being filled") >= 3 and "silent" not in text
