@@ -250,8 +250,12 @@ class Region:
     def __repr__(self):
         return self.label
 
+    def count_ever(self, command):
+        """Count its processes, also the lost ones."""
+        return sum(each.command == command for each in self._processes)
+
     def add(self, command, zone=None):
-        number = sum(each.command == command for each in self._processes)
+        number = self.count_ever(command)
         name = f"{self.label}-{command}{number + 1}"
         self._processes.append(Process(self, command, name, zone or f"z{number % 3 + 1}"))
         self.publish()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections import Counter
 from itertools import combinations
 
@@ -210,3 +211,23 @@ def test_a_drain_that_leaves_nine_nodes_keeps_five_voters(drained):
     assert counts == {5}
     assert spread(system) == [1, 2, 2]
     assert drained not in voters(system)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_whatever_is_lost_added_or_drained_no_zone_is_left_with_a_majority(seed):
+    chance = random.Random(seed)
+    world, system = pool(NINE, "a1 b1 c1", "a1 b1 c1")
+    world.table(*["a1 b1 c1"] * chance.randrange(1, 8))
+    for number in range(4, 12):
+        settle(world)
+        assert spread(system) in ([1, 1, 1], [1, 2, 2])
+        staying = [name for name, machine in world.machines.items() if not machine.is_removed]
+        assert len(voters(system)) == 5 or len(staying) < 9
+        name = chance.choice(staying)
+        if chance.random() < 0.7 or sum(each[0] == name[0] for each in staying) == 1:
+            join(world, f"{name[0]}{number}")
+        if chance.random() < 0.5:
+            world.machines[name].is_draining = True
+        else:
+            world.fail(name, seconds_ago=20)
+            world.machines[name].replace_now = True

@@ -95,13 +95,15 @@ async def replicas_are_the_members(run, region):
     zones = {each["zone"] for each in status["nodes"] if each["state"] == "ALIVE"}
     nodes = [each for each in region.processes("node") if each.engine]
     alive = {each.engine.host.node_id for each in nodes}
+    was_large = region.count_ever("node") >= 9
     for partition_id, replicas in _replicas(region).items():
         holders = {it.engine.host.node_id: it for it, _ in replicas}
         where = f"partition {partition_id} on {list(holders.values())}"
         if not (leader := next((it for _, it in replicas if it.may_write), None)):
             raise NotYet(f"replicas have no leader: {where}")
         members = {each.node_id for each in leader.state.descriptor.replicas} & alive
-        if members != holders.keys() or not len(zones) <= len(members) <= 3:
+        most = 5 if leader.state.table.identifier == SYSTEM_IDENTIFIER and was_large else 3
+        if members != holders.keys() or not len(zones) <= len(members) <= most:
             raise NotYet(f"a replica is missing or left over: {where}: {leader.state.descriptor}")
         if not _is_needed(leader.state, tables, kept):
             raise NotYet(f"a deleted table has replicas: {where}: {leader.state.table.name}")

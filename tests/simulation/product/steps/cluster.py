@@ -114,7 +114,7 @@ async def transfer_leader(scene):
 @operation("pool", causes=MOVES, weight=2)
 async def drain(scene):
     """Add a node to a zone, drain another of that zone, and perhaps cancel that."""
-    pool = scene.region(lambda it: 0 < len(it.processes("node")) < 7)
+    pool = scene.region(lambda it: 0 < len(it.processes("node")) < (7 if it.size < 9 else 11))
     node = scene.one_of((await scene.client.command(pool, "status"))["nodes"])
     pool.add("node", node["zone"])
     pool.drains[node["zone"]] += 1
