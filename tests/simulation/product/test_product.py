@@ -312,3 +312,11 @@ def test_a_fix_can_still_be_taken_out(name):
 @pytest.mark.parametrize("name", removed_fixes.FIXES)
 def test_a_fault_is_found_when_its_fix_is_taken_out(name):
     assert removed_fixes.find(removed_fixes.FIXES[name])
+
+
+@pytest.mark.long
+@pytest.mark.thorough
+def test_a_pool_of_nine_nodes_keeps_every_promise_through_drains_and_losses():
+    steps = Step("drain", 1), Step("crash", 2, aim="split"), Step("lose_node", 3), Step("drain", 4)
+
+    assert simulate(replace(SMALL, regions=(9,), steps=(Step("split", 5), *steps))).failure == ""
