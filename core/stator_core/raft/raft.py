@@ -329,12 +329,6 @@ class Raft:
         if state.role is LEADER:
             step_down(state)
 
-    def commit_without_quorum(self, now: int) -> None:
-        """Treat all durable entries as committed. Only for a group that can never commit again."""
-        state = self._set_time(now)
-        state.become_follower(state.term, NO_REPLICA)
-        state.log.commit = max(state.log.commit, state.log.persisted)
-
     def campaign(self, now: int) -> bool:
         """Start a pre-vote now, and return whether it was started.
 

@@ -28,4 +28,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "objects' triggers": "stator_node.migrations.object_triggers:changes",
     "owners": "stator_node.migrations.owners:changes",
     "revisions": "stator_node.migrations.catalog:revisions",
+    "excluded nodes": "stator_node.migrations.excluded_nodes:changes",
 }

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from dataclasses import dataclass, replace
 from functools import partial
@@ -12,7 +11,6 @@ from stator_node import machine
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.deleted_tables import awaits_partitions
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import AWAIT_QUESTION, SupervisorRequests
@@ -21,12 +19,14 @@ from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.system_partition.client import SystemClient
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.features.operator_api.flags import OperatorSettings
-from stator_node.interfaces import ApiOperation, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Clock, ItemStore
 from stator_node.migrations import control_records
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
@@ -88,7 +88,7 @@ def cluster_control(
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
-    role.at_start(partial(_reconcile, role))  # before any port is opened
+    role.over_records = partial(_unstarted_role, settings, view, clock)
     role.before_undeletion.append(work.check_undeletion)
     role.before_purge.append(supervisor.deleted_tables.words.check_purge)
     for feature in features.all:
@@ -112,6 +112,7 @@ def cluster_control(
     account = role.requests.get(OperationCode.ACCOUNT) if is_pod else None
     for_gateways = operations, account, SystemClient(partition_calls)
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, *for_gateways)
+    requests.further_status = role.status
     server: FrameServer = FrameServer(hello, requests, tls=for_listening(settings.tls))
     role.add_metrics(lambda: of_ended_nodes(view, supervisor.membership.replaced))
     role.add_metrics(supervisor.lacking_copies.families)
@@ -123,15 +124,12 @@ def cluster_control(
     return ClusterControl(role, data, server, of_clients, internal)
 
 
-async def _reconcile(role: ControlRole) -> None:
-    """Have the features correct their records after a quorum recovery.
-
-    A supervisor that is replaced meanwhile starts without that, since it can change nothing.
-    """
-    while not role.leadership.ended.is_set():
-        try:
-            return recoveries.reconcile(role.store, role.reconcilers.values(), role.life.deletions)
-        except StorageFailed as error:
-            logger.warning("the records are not reconciled with the recovery yet: %s", error)
-        await asyncio.sleep(1)
-    return None
+def _unstarted_role(
+    settings: LocalSettings | SupervisorSettings, view: ClusterView, clock: Clock, store: ItemStore
+) -> ControlRole:
+    """Its view is empty and has links of its own, so that nothing of it reaches the pool."""
+    hello = Hello(view.links.hello.cluster_id, view.links.hello.sender_id, "gateway", "")
+    links = Links(hello, view.links.clock, view.links.chance)
+    links.close()
+    parts = Features(settings), Leadership(store), ClusterView(links, links.clock, "")
+    return cluster_control(settings, *parts, Configuration(), clock).role

@@ -123,7 +123,9 @@ async def _serve(settings: GatewaySettings) -> int:
     role.compress_links(links.compression)
     _look_up_unknown_tables(role, view, reader)
     router = partial(cluster_router, features, partition_calls, view, clock)
-    seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)
+    seeds = partial(
+        Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls, only_serving=True
+    )
     pods = seeds(settings.seeds, joined=view.met, takes_latest=True)
     supervisor = seeds(
         settings.supervisor,

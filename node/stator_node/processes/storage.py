@@ -61,7 +61,7 @@ from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption
 from stator_node.health import Health
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
-from stator_node.migrations import incarnations
+from stator_node.migrations import excluded_nodes, incarnations
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Tasks
 from stator_node.printing import announce, host_and_port
@@ -83,7 +83,13 @@ PROBE_SECONDS = 5.0  # An idle node syncs this often, to find a hanging disk bef
 LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
 UNREADY_WITH = frozenset(
-    (Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.VOLUME_REWOUND, Cause.VOLUME_SUPERSEDED)
+    (
+        Cause.CLOCK_WRONG,
+        Cause.DISK_HANGING,
+        Cause.VOLUME_REWOUND,
+        Cause.VOLUME_SEALED,
+        Cause.VOLUME_SUPERSEDED,
+    )
 )
 
 
@@ -161,6 +167,7 @@ async def _serve_folder(
         unwatched = encryption.over(queued)
         store = WatchedItemStore(unwatched)
         incarnations.migrate(store, settings.cluster_id)
+        excluded_nodes.migrate(store)
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
@@ -316,6 +323,7 @@ async def _serve_until(
         lambda: links.tls,
         problems=node.host.problems,
     )
+    peers.on_succeeded = node.on_succeeded
     node.run(peers.run)
     machine.part(process.settle)()
     role.add_metrics(lambda: storage_families(node.requests.summary()))

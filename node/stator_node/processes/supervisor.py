@@ -182,6 +182,7 @@ class _Supervising:
         looking, renewals = periodic.start(pods.run), renewing(settings.tls, links)
         watching = periodic.start(LinkCuts(links, view.problems).run)
         following = clock.follow(view, view.problems)
+        beside = [periodic.start(each.supervise, view, settings) for each in self._features.all]
         yielding = asyncio.create_task(self._stop_when(pods.superseded))
         try:
             leadership = await process.unless(self._stopped, election.lead())
@@ -190,10 +191,8 @@ class _Supervising:
             if leadership is not None:
                 await self._lead(leadership, view)
         finally:
-            looking.cancel()
-            watching.cancel()
-            following.cancel()
-            yielding.cancel()
+            for task in (looking, watching, following, yielding, *beside):
+                task.cancel()
             await birth.stop()
             links.close()
         if pods.superseded.is_set():

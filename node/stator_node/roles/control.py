@@ -158,6 +158,10 @@ class ControlRole(Role):
         self.archived: dict[str, ArchivedRecords] = {}  # by kind
         # Each takes from a predecessor's control store what `archived` leaves out. Safe to repeat.
         self.inherits: list[Callable[[ItemStore], None]] = []
+        # In a cluster: makes a role that never starts over another pool's control store, whose
+        # `catalog` and `archived` then have that pool's records. Raises what reading them raises.
+        self.over_records: Callable[[ItemStore], ControlRole] | None = None
+        self.status: dict[str, Callable[[], object]] = {}  # further members of a cluster's status
         self.ask_region: AskRegion | None = None  # where there are Regions
         self.listeners: dict[str, RegionListener] = {}  # by the member of a Region's message
         # After a quorum recovery, each corrects its records before the role starts. It may be

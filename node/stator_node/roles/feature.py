@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_core.model.tables.table import Table
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
@@ -60,6 +61,9 @@ class Feature:
     def gateway(self, role: GatewayRole) -> None: ...
 
     def storage(self, role: StorageRole) -> None: ...
+
+    async def supervise(self, view: ClusterView, settings: ServerSettings) -> None:
+        """Work beside a supervisor until cancelled, whether or not that leads."""
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         """Add to a control role whose process holds all items."""

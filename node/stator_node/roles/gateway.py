@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 # In the order in which a request passes them. A stage that no feature adds costs nothing.
 STAGES: Final = (
     "failed requests",  # logs them at the level debug
+    "provisional pool",  # answers 503 until a new incarnation has its predecessor's data
     "audit",
     "sessions",
     "unknown tables",  # reads the catalog before a table is denied

@@ -1,4 +1,4 @@
-"""A simulated pool with clients, in which a person can recover from the loss of a quorum."""
+"""A simulated pool with clients, whose machines a test stops and starts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.reports import cover_all_hashes, identifiers_of
 from stator_node.engine.routing.router import ClusterRouter
-from stator_node.features.quorum_recovery import operations
 from stator_node.pending import answer_to
 
 TABLE = "Music"
@@ -28,7 +27,7 @@ STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS
 
 
 class NoObserver(ClusterObserver):
-    """A recovery forks a log on purpose, which the checkers of Raft would report."""
+    """A volume that is put back forks a log, which the checkers of Raft would report."""
 
     def saw(self, *_, **__):
         pass
@@ -46,7 +45,7 @@ class RecoveryWorld(ControlWorld):
     def _add_router(self, gateway):
         links = gateway.view.links
         calls = PartitionCalls(gateway.view, links.clock, links.chance)
-        others = gateway.remote.operations() | operations.of_gateway(gateway.view)
+        others = gateway.remote.operations()
         self.router = ClusterRouter(gateway.view, calls, others)
 
     async def execute(self, operation, **body):
@@ -81,12 +80,6 @@ class RecoveryWorld(ControlWorld):
             if "LastEvaluatedKey" not in page:
                 return sorted(found)
             members["ExclusiveStartKey"] = page["LastEvaluatedKey"]
-
-    def plan(self, **members):
-        return self.ask("StatorDescribeQuorumLoss", **members)
-
-    def recover(self, **members):
-        return self.ask("StatorRecoverQuorum", PlanId=self.plan(**members)["PlanId"], **members)
 
     def stop(self, *names):
         for name in names:

@@ -37,9 +37,6 @@ PLAIN_VERSION: Final = 1
 EXPIRIES: Final = "expiries"
 LOCAL_INDEXES: Final = "local indexes"  # the consumer that fills them after `Fill.defers_indexes`
 _INDEX: Final = "index "  # how the names of global indexes begin
-# A quorum recovery raises `description_epoch` to a multiple of this, and any description moves it
-# on. So the mark needs no stored member.
-RECOVERED_EPOCHS: Final = 1_000_000
 
 # A range of stored keys that belongs to a partition.
 OwnedRange = tuple[StoredFamily, bytes, bytes]
@@ -95,11 +92,6 @@ class PartitionState:
         return self.spans or (Span(self.descriptor.range.start, self.descriptor.range.end),)
 
     @property
-    def is_unconfirmed(self) -> bool:
-        """Whether it was recovered and not described since. It deletes nothing by itself then."""
-        return is_unconfirmed_epoch(self.description_epoch)
-
-    @property
     def is_of_index(self) -> bool:
         """Whether this holds entries of a global index, and not items."""
         return self.descriptor.table_identifier != self.table.identifier
@@ -130,8 +122,7 @@ class PartitionState:
     def check_description(self, description: Table) -> None:
         """Raise ValueError for one of another table, or of an earlier revision.
 
-        A quorum recovery gives new revisions to records that may have gone back. Even then no
-        supervisor opens a closed stream, purges an undeleted table or revives a purged one.
+        No revision opens a closed stream, purges an undeleted table or revives a purged one.
         """
         self.check_table(description.first_table_id)
         if description.revision < self.table.revision:
@@ -223,10 +214,6 @@ class PartitionState:
             ("expiries", *expiry.partition_bounds(partition_id)),
             *[("transactions", kind + start, kind + end) for kind in transaction_format.KINDS],
         ]
-
-
-def is_unconfirmed_epoch(description_epoch: int) -> bool:
-    return description_epoch > 0 and description_epoch % RECOVERED_EPOCHS == 0
 
 
 def index_consumer(identifier: int) -> str:

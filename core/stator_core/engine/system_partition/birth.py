@@ -61,6 +61,11 @@ def predecessor_of(incarnation: str) -> str:
     return incarnation.partition("+")[2]
 
 
+def are_siblings(one: str, other: str) -> bool:
+    """Return whether two incarnations were born to take over the same data."""
+    return one != other and predecessor_of(one) == predecessor_of(other) != ""
+
+
 def incarnation_of_migrated(cluster_id: str) -> str:
     """Return the incarnation of a pool that had no birth. Each directory arrives at it alone."""
     return f"00000000T000000.000Z-{xxh3_64_hexdigest(cluster_id.encode())}"

@@ -59,10 +59,10 @@ def undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         except LimitExceededException:  # A kept table's policies cannot be deleted to make room.
             table = table.changed(stream=None, latest_stream_label=old)
         else:
-            text = _renamed(policy, kept, name).document
+            text = moved_policy(policy, kept, name).document
             text = for_new_stream(text, table.arn, old, table.arn, new)
             policies.append(ResourcePolicy(text, policy.revision, new))
-    own = (_renamed(each, kept, name) for each in policies if each.stream_label is None)
+    own = (moved_policy(each, kept, name) for each in policies if each.stream_label is None)
     return table.changed(policies=(*(each for each in policies if each.stream_label), *own))
 
 
@@ -136,7 +136,7 @@ def _taken(holder: Table) -> str:
     return f"A table {holder.name} exists. Undelete {_OTHER_NAME}, or delete that table first."
 
 
-def _renamed(policy: ResourcePolicy, kept: Table, name: str) -> ResourcePolicy:
+def moved_policy(policy: ResourcePolicy, kept: Table, name: str) -> ResourcePolicy:
     if name == kept.name:
         return policy
     try:

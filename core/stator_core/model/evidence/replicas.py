@@ -90,11 +90,11 @@ def replica_replaced(partition_id: int, replica_id: int, addressed: int) -> Repl
 
 
 @dataclass(frozen=True, slots=True)
-class RecoveryConfirmed(DestroyEvidence):
+class CopyAccepted(DestroyEvidence):
     @property
     def reason(self) -> str:
-        return "a person has confirmed a quorum recovery that does not use it"
+        return "it was the source of a restore, and a person has accepted the copy"
 
 
-def recovery_confirmed(partition_id: int, replica_id: int) -> RecoveryConfirmed:
-    return RecoveryConfirmed(partition_id, replica_id)
+def copy_accepted(partition_id: int, replica_id: int) -> CopyAccepted:
+    return CopyAccepted(partition_id, replica_id)

@@ -53,6 +53,8 @@ class PluginSettings:
     port: int = console_flags.PORT
     no_browser: bool = False
     confirm: str | None = None
+    cancelled: str | None = None
+    accepted: str | None = None
     accept_empty: bool = False
     table_id: str | None = None
     new_name: str | None = None

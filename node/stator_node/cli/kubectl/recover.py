@@ -37,20 +37,12 @@ def recover(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     ]
     flags += ["--output=json", *["--accept-empty"] * settings.accept_empty]
 
-    def ask_in(pod: str, *confirmed: str) -> Json:
-        words = "stator", "recover", *flags, *confirmed
-        return dict(json.loads(kubectl.execute(pod, STORAGE, *words)))
-
-    def ask(plan_id: str | None) -> Json:
-        plan = ask_in(running[0])
-        if plan_id is None:
-            return plan
-        # A running pod that the plan excludes ends, and would take the command with it.
-        excluded = {each["Pod"] for each in plan["LostNodes"]}
-        pod = min(running, key=lambda each: each in excluded)
-        return ask_in(pod, f"--confirm={plan_id}", f"--user={kubectl.user()}")
+    def ask(plan_id: str | None, wish: str | None) -> Json:
+        step = [f"--{(wish or 'confirm').lower()}={plan_id}", f"--user={kubectl.user()}"]
+        words = "stator", "recover", *flags, *(step if plan_id else ())
+        return dict(json.loads(kubectl.execute(running[0], STORAGE, *words)))
 
     try:
-        converse(ask, settings.confirm, settings.output, sys.stdin, out)
+        converse(ask, settings, sys.stdin, out)
     except Refused as error:
         raise KubectlFailed(str(error)) from None

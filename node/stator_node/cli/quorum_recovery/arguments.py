@@ -14,13 +14,15 @@ from stator_node.cli.server_flags import add_endpoint
 if TYPE_CHECKING:
     from stator_node.engine.transport.tls_files import TlsFiles
 
-RECOVER_PURPOSE = "make partitions that have lost two of their three copies serve again"
+RECOVER_PURPOSE = "restore tables that have lost two of their three copies from the third"
 TLS_FLAGS = ("tls_certificate", "tls_key", "tls_authority", "tls_peer_name")
 
 
 @dataclass(frozen=True, slots=True)
 class RecoverSettings:
     confirm: str | None
+    cancelled: str | None
+    accepted: str | None
     accept_empty: bool
     output: str
     endpoint_url: str
@@ -32,15 +34,28 @@ class RecoverSettings:
 
 
 def add_confirmation(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    step = parser.add_mutually_exclusive_group()
+    step.add_argument(
         "--confirm",
         metavar="PLAN",
-        help="carry out the plan with this id; without it, the plan is shown first",
+        help="carry out the plan with this id, or follow it; without it, the plan is shown first",
+    )
+    step.add_argument(
+        "--cancel",
+        dest="cancelled",
+        metavar="PLAN",
+        help="end a recovery that does not serve yet, and lift its seals",
+    )
+    step.add_argument(
+        "--accept",
+        dest="accepted",
+        metavar="PLAN",
+        help="accept a recovery's result, and let its sources go",
     )
     parser.add_argument(
         "--accept-empty",
         action="store_true",
-        help="let partitions without a surviving replica serve again, without their items",
+        help="copy tables of which a part has no surviving replica, without that part's items",
     )
 
 

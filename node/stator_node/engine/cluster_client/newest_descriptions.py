@@ -48,7 +48,6 @@ def is_of_majority(replicas: Iterable[ReportedReplica]) -> bool:
     return False
 
 
-def _rank(replica: ReportedReplica) -> tuple[int, bool, bool, int]:
-    """Equal revisions differ only in a recovered replica, or until migrated ones are replaced."""
-    is_confirmed = not replica.is_unconfirmed
-    return replica.table.revision, is_confirmed, replica.leads, replica.description_epoch
+def _rank(replica: ReportedReplica) -> tuple[int, bool, int]:
+    """Equal revisions differ only until migrated ones are replaced."""
+    return replica.table.revision, replica.leads, replica.description_epoch

@@ -66,7 +66,7 @@ class NodeReport(Record):
     problems: tuple[ReportedProblem, ...] = ()
     notes: dict[str, list[dict[str, str]]] = field(default_factory=dict)  # `problem_notes.py`
     supervisors: SeenSupervisor = SeenSupervisor()
-    excluded: tuple[str, ...] | None = None  # whom a quorum recovery has excluded, if anybody
+    excluded: tuple[str, ...] | None = None  # `transport/excluded_nodes.py`
     unreached: tuple[str, ...] = ()  # the nodes that it cannot call
     mark: int = 0  # of its volume: `volume_watch.py`
     free_bytes: int = 0
@@ -86,4 +86,5 @@ class NodeReport(Record):
     replication: bool = False  # It can reach other Regions.
     only_counts: bool = False  # It enforces no capacity.
     encryption: Members | None = None  # an `EncryptionStatus`, if it has a key
+    sources_of: tuple[str, ...] = ()  # the restores that have sealed something there
     log_round: LogRound | None = None

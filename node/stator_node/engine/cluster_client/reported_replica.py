@@ -187,14 +187,9 @@ class ReportedReplica(ReplicaMembers):
             and (self.shards, self.frozen_for) == (other.shards, other.frozen_for)
         )
 
-    @property
-    def is_unconfirmed(self) -> bool:
-        """See `PartitionState.is_unconfirmed`."""
-        return partition_state.is_unconfirmed_epoch(self.description_epoch)
-
     def has_applied(self, record: Table) -> bool:
         """Return whether it holds this revision of its table's description, or a later one."""
-        return self.table.revision >= record.revision and not self.is_unconfirmed
+        return self.table.revision >= record.revision
 
 
 def _hash_of(text: str) -> int:

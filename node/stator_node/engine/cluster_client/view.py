@@ -56,6 +56,7 @@ RESOURCES: Final = "resources"
 EXCLUDED: Final = "excluded"
 MARK: Final = "mark"
 UNREACHED: Final = "unreached"
+SOURCES_OF: Final = "sources_of"
 LOG_ROUND: Final = "log_round"
 SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
 NOT_AGREED: Final = "The storage pods and the control store differ on this table: try again."
@@ -305,4 +306,4 @@ class ClusterView(PartitionView):
             self.on_log_round(node)
         node.book = answer.get("book")
         if report.excluded is not None:
-            self.links.hello.excluded.learn(report.excluded)
+            self.links.hello.excluded.add(report.excluded)

@@ -115,7 +115,7 @@ class ClusterSweptPartition:
         if self.cursor() is None or self.hosted.awaits_description:
             return None
         assert self.hosted.state is not None
-        if self.hosted.state.is_unconfirmed or self._host.seals.holds(self.hosted.state):
+        if self._host.seals.holds(self.hosted.state):
             return None
         table = self.hosted.state.table
         late = self._feeder.late(self.partition_id, table)

@@ -86,7 +86,7 @@ class FeedMaintenance:
     def look(self, hosted: HostedReplica) -> None:
         """Propose what is due for one partition. Raises Refusal, StorageFailed."""
         state = hosted.state
-        if state is None or state.is_of_index or state.is_unconfirmed or not hosted.may_propose:
+        if state is None or state.is_of_index or not hosted.may_propose:
             return
         term, index = self._proposed.get(hosted.partition_id, (0, 0))
         if term == hosted.raft.term and hosted.log.applied < index:

@@ -38,6 +38,8 @@ class Host(ReplicaContext[HostedReplica]):
     space: Space
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]
+    # Whether a replica is the source of a restore. It is then stopped, and nothing changes it.
+    is_source: Callable[[PartitionState | None], bool]
 
     @abstractmethod
     def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedReplica: ...

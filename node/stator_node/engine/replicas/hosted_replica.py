@@ -16,7 +16,7 @@ Raft starts from the log and that state.
 
 A replica is `stopped` when it meets an entry that this version cannot apply. It may neither skip
 the entry nor answer without it, so it does nothing until the process ends. A replica whose table's
-key is missing at the start is stopped too, until the key is back.
+key is missing at the start is stopped too, until the key is back. So is the source of a restore.
 
 Invariants: a snapshot's content is not served before all of it is durable. Timestamps grow with the
 index across leaders, restarts, snapshots and splits, whatever the wall clocks say.
@@ -436,7 +436,7 @@ class HostedReplica(ReplicaParts):
         self._reading.fail()
 
     def stop(self, record: ReplicaRecord) -> None:
-        """Stop at an unknown entry, and go back to `record`, which is what the disk holds."""
+        """Stop, and go back to `record`, which is what the disk holds."""
         self.resign()
         self.stopped = True
         self.applying.clear()

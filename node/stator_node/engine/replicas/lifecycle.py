@@ -104,20 +104,17 @@ class ReplicaLifecycle:
             if applied_index(self._store, partition_id):
                 self._store.write(LockedLog(self._store, partition_id).wipe(), sync=False)
 
-    def create(
-        self, state: PartitionState, done: Callable[[], None], *, takes_keys: bool = False
-    ) -> None:
+    def create(self, state: PartitionState, done: Callable[[], None]) -> None:
         """Create this node's replica of a new partition, and call `done` when it is durable.
 
         A repeated request changes nothing. Nor does one that comes after a snapshot of the
-        partition's child: this replica then gets a snapshot too. Only a quorum recovery
-        `takes_keys` from another replica, which serves nobody. Raises ValueError.
+        partition's child: this replica then gets a snapshot too. Raises ValueError.
         """
         self.check_identifiers(state)
         partition_id = state.descriptor.partition_id
         member = state.descriptor.replica_on(self._host.node_id)
         known = self._partitions.get(partition_id)
-        is_late = not takes_keys and self.other_owners(state)
+        is_late = self.other_owners(state) or self._host.is_source(state)
         if partition_id in self._destroyed or member is None or is_late:
             done()
             return
@@ -190,7 +187,7 @@ class ReplicaLifecycle:
 
     def may_begin(self, partition_id: int, replica_id: int) -> bool:
         """Return whether a peer's message may create a replica that is not here."""
-        if self._destroyed.get(partition_id, 0) >= replica_id:
+        if self._destroyed.get(partition_id, 0) >= replica_id or self._host.is_source(None):
             return False
         if partition_id in self._leaving:
             return False  # The old replica's pending deletions would hit the new one.
@@ -209,10 +206,11 @@ class ReplicaLifecycle:
         return self._host.adopt(partition_id, record)
 
     def destroy(self, evidence: DestroyEvidence, done: Callable[[], None]) -> None:
-        """Destroy a replica with its data, unless the one here has a greater id."""
+        """Destroy a replica with its data, unless the one here has a greater id or is a source."""
         partition_id = evidence.partition_id
         hosted = self._partitions.get(partition_id)
-        if hosted is None or hosted.replica_id > evidence.replica_id:
+        is_later = hosted is not None and hosted.replica_id > evidence.replica_id
+        if hosted is None or is_later or self._host.is_source(hosted.state):
             done()
             return
         logger.debug("the replica of partition %d is destroyed: %s", partition_id, evidence.reason)

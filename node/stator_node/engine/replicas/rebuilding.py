@@ -49,8 +49,6 @@ class DamagedReplicas:
 
     def add(self, hosted: HostedReplica, damage: Exception) -> None:
         """Leave the lead to a peer, which can read the items, and rebuild when that is safe."""
-        if self._resources.removes_damage(hosted, damage):
-            return
         if (waiting := self.waiting.get(hosted)) is None:
             task = periodic.start(self._rebuild, hosted)
             task.add_done_callback(lambda _: self.waiting.pop(hosted))

@@ -100,6 +100,7 @@ class ReplicaHost(Host):
         self.node_id = links.hello.sender_id
         self.partitions = {}
         self.keys = None
+        self.is_source = lambda _: False
         self.seals = Seals(store, sync, links)
         self.on_changed = lambda _: None
         self.on_diverged = lambda _: None
@@ -223,9 +224,9 @@ class ReplicaHost(Host):
         is_locked = self.is_locked(record.state)
         log = (LockedLog if is_locked else LogStore)(self.store, partition_id)
         hosted = HostedReplica(self, log, record)
-        hosted.stopped = is_locked
+        hosted.stopped = is_locked or self.is_source(record.state)
         self.partitions[partition_id] = hosted
-        if hosted.state is not None and not is_locked:
+        if hosted.state is not None and not hosted.stopped:
             hosted.applying.forget()  # A crash may have come between an entry and its deletions.
             hosted.applying.settle_freeze()
         self.process_soon(hosted)
@@ -238,13 +239,27 @@ class ReplicaHost(Host):
             is_waiting = isinstance(hosted.log, LockedLog) and not self._stopped
             if is_waiting and not self.is_locked(hosted.state):
                 try:
-                    record = read_replica(self.store, hosted.partition_id)
-                    assert record is not None
-                    self.keep_time(self.adopt(hosted.partition_id, record))
+                    self.keep_time(self.adopt(hosted.partition_id, self._record_of(hosted)))
                 except ReplicaDamaged as damage:
                     logger.error("partition %d stays stopped: %s", hosted.partition_id, damage)
                 except StorageFailed as error:
                     self.on_storage_failed(error)
+
+    def stop_sources(self) -> None:
+        """Stop the replicas that have become sources. Raises log_format.LogDamaged."""
+        for hosted in tuple(self.partitions.values()):
+            if self.is_source(hosted.state) and not hosted.stopped:
+                hosted.stop(self._record_of(hosted))
+
+    def restart(self, hosted: HostedReplica) -> None:
+        """Run a stopped replica again, if none of its writes is under way. Raises LogDamaged."""
+        self.drop(hosted.partition_id)
+        self.keep_time(self.adopt(hosted.partition_id, self._record_of(hosted)))
+
+    def _record_of(self, hosted: HostedReplica) -> ReplicaRecord:
+        record = read_replica(self.store, hosted.partition_id)
+        assert record is not None
+        return record
 
     def drop(self, partition_id: int) -> None:
         del self.partitions[partition_id]
@@ -525,6 +540,4 @@ class ReplicaHost(Host):
             hosted.log.applied,
             refused,
         )
-        record = read_replica(self.store, hosted.partition_id)
-        assert record is not None
-        hosted.stop(record)
+        hosted.stop(self._record_of(hosted))

@@ -32,8 +32,6 @@ class SnapshotResources:
         self.size_of: Callable[[HostedReplica], int] = lambda _: 0  # an estimate, in bytes
         self.growth_of: Callable[[HostedReplica], int] = lambda _: 0  # at most, since that estimate
         self.room_bytes: Callable[[], int] = lambda: 0  # until the disk counts as full
-        # The survivor of a quorum recovery has no peer to be rebuilt from: `damaged_items.py`.
-        self.removes_damage: Callable[[HostedReplica, Exception], bool] = lambda *_: False
         self.clients = Clients(host.served)
         is_scarce = partial(scheduler_of(host.loop).is_scarce_for, self.clients)
         self.limit = ByteLimit(host.loop.time, is_scarce)

@@ -283,8 +283,8 @@ class Snapshots:
             raise ChunkRefused("no replica of the partition is here")
         if self._host.is_locked(coming):
             raise ChunkRefused("the key of its table is unavailable here")
-        if hosted.stopped:
-            raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
+        if hosted.stopped or self._host.is_source(coming):
+            raise ChunkRefused("this replica has stopped")
         return hosted
 
     def _make_room(self, hosted: HostedReplica, old: Iterable[OwnedRange]) -> None:

@@ -14,7 +14,6 @@ from typing import Any
 
 import orjson
 
-from stator_core.engine.quorum_recovery.record_kinds import RECORD_KINDS
 from stator_core.model.formats import item_format
 from stator_node.interfaces import ItemStore, Operation, StorageFailed
 
@@ -36,7 +35,6 @@ class Records(Mapping[str, Record]):
         sync: bool = True,
     ) -> None:
         """`storage_failed` is `TableLifecycle.storage_failed`. Raises StorageFailed."""
-        assert kind in RECORD_KINDS, f"record_kinds.py must say how {kind!r} is reconciled"
         self._store = store
         self._kind = kind
         self._prefix = f"{kind}/".encode()

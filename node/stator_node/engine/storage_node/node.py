@@ -22,7 +22,7 @@ from stator_node import machine, periodic
 from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
-from stator_node.engine.cluster_client.view import EXCLUDED, SUPERVISORS, UNREACHED, ClusterView
+from stator_node.engine.cluster_client.view import EXCLUDED, UNREACHED, ClusterView
 from stator_node.engine.commit import sync_watch
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.feeds import tombstone_sweep
@@ -35,11 +35,11 @@ from stator_node.engine.feeds.sources import LedPartitions, LedReplicas
 from stator_node.engine.ingestion.file_receiver import FileReceiver
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.ingestion.ingest_entries import IngestEntries
-from stator_node.engine.quorum_recovery.requests import RecoveryRequests
 from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_entries import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage import exclusions
 from stator_node.engine.storage.staged_files.kept_files import (
     FolderKeptFiles,
     KeptFiles,
@@ -120,6 +120,9 @@ class Node:
         self.ended = asyncio.Event()  # set when its disk has failed, or it is excluded
         self.failure: StorageFailed | None = None  # the error of its disk
         self.sources = Sources()  # of its metrics
+        # The time of the copy from which its volume was put back, if it was: `volume_watch.py`.
+        self.rewound_to: Callable[[], float | None] = lambda: None
+        self.on_succeeded: Callable[[str], None] = lambda _: None  # See `Seeds.on_succeeded`.
         self.reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
         self.deletion_clock = deletions = DeletionClock(clock)
         loop = asyncio.get_running_loop()
@@ -165,7 +168,7 @@ class Node:
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
-        self.recoveries = self._take_part_in_recoveries()
+        self._keep_exclusions()
         self.peers = self._watch_disks()
         self.spaces = self._bound_space()
         self.file_sink = feeder.file_sink = self._take_table_files(folder)
@@ -177,7 +180,7 @@ class Node:
 
     @property
     def is_excluded(self) -> bool:
-        """Whether a quorum recovery has gone on without this node, which must never serve again."""
+        """Whether the pool has gone on without this node, which must never serve again."""
         return self.host.node_id in self.links.hello.excluded
 
     def run[*Arguments](
@@ -254,18 +257,11 @@ class Node:
         self.background += renewing(tls, links, server)
         return server
 
-    def _take_part_in_recoveries(self) -> RecoveryRequests:
-        requests, excluded = self.requests, self.links.hello.excluded
-        recoveries = RecoveryRequests(
-            self.host, self.server, self.members, lambda: requests.reported[SUPERVISORS]()["epoch"]
-        )
-        requests.register({OperationCode.QUORUM_RECOVERY: recoveries.receive})
-        requests.on_reached.append(recoveries.note_reached)
-        self.background.append(when_cancelled(recoveries.stop))
+    def _keep_exclusions(self) -> None:
+        excluded = self.links.hello.excluded
         excluded.listen(self._note_excluded)
-        for node_id in excluded:
-            self._note_excluded(node_id)
-        return recoveries
+        excluded.add(exclusions.read(self.host.store))
+        excluded.listen(lambda _: self.host.sync.write_now([exclusions.operation(excluded)]))
 
     def _note_excluded(self, node_id: str) -> None:
         self.requests.reported[EXCLUDED] = lambda: list(self.links.hello.excluded)

@@ -28,6 +28,7 @@ from stator_node.engine.cluster_client.report_deltas import CHANGES, FIGURES, Ve
 from stator_node.engine.cluster_client.view import (
     EXCLUDED,
     LOG_ROUND,
+    SOURCES_OF,
     STORED_LEVEL,
     SUPERVISORS,
     UNREACHED,
@@ -56,7 +57,7 @@ ENTRIES_UNREPORTED_MAX: Final = 250
 UNASKED_SECONDS: Final = 2.0  # between two looks at the figures, while no caller wants them
 KEEPS_UP: Final = "keeps_up"
 # Gateways act on these members at once.
-POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED, LOG_ROUND
+POD_NEWS: Final = SUPERVISORS, EXCLUDED, STORED_LEVEL, UNREACHED, LOG_ROUND, SOURCES_OF
 
 
 @dataclass(frozen=True, slots=True)

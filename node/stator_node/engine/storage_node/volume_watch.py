@@ -3,7 +3,7 @@
     volume   in the family "meta", with a checksum: JSON, version 1, of the volume's history and of
              the marks and gaps that this node remembers of its peers
 
-The node stores a new mark (`quorum_recovery/volume_history.py`) twice a second while it applies
+The node stores a new mark (`volume_history.py`) twice a second while it applies
 entries, and at once when a leader, range, member or table changes. No request waits for that.
 Copies that lie between two marks can differ only by entries of the same terms, and Raft finds those
 (`LogsDiverged`). See docs/design/quorum-recovery.md.
@@ -12,7 +12,7 @@ A copy can make a majority with a node that knows no better. So a node tells its
 has had a leader, and whoever has heard them counts as rewound together with it.
 
 Invariants: only a durable mark is told. A rewound node takes no Raft message and gives no report
-until a recovery has accepted it, so that others treat it as silent.
+ever again, so that others treat it as silent. It can still be the source of a restore.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from typing import Final
 
 import orjson
 
-from stator_core.engine.quorum_recovery.volume_history import MARKS_PER_SECOND, VolumeHistory
+from stator_core.engine.volume_history import MARKS_PER_SECOND, VolumeHistory
 from stator_core.model.formats import log_format
 from stator_core.problems import Cause, Problem
 from stator_core.raft.messages import NO_REPLICA
@@ -78,7 +78,7 @@ class VolumeWatch:
         self._remembered.on_met = self._compare
         self._tell_others, node.host.on_changed = node.host.on_changed, self._replica_changed
         node.host.on_diverged = partial(self._send, has_diverged=True)
-        node.recoveries.rewound_to, node.recoveries.on_accepted = self.rewound_to, self._accept
+        node.rewound_to = self.rewound_to
         node.requests.register({OperationCode.VOLUME_MARK: self._receive})
         node.requests.reported[MARK] = lambda: self._durable_mark
         if self._is_rewound():
@@ -214,7 +214,7 @@ class VolumeWatch:
 
     def _withdraw(self) -> None:
         host, server = self._host, self._node.server
-        server.inbound = _Gate(server.inbound, self._is_rewound)
+        server.inbound = _Gate(server.inbound)
         host.problems.set(Cause.VOLUME_REWOUND, self._problem().detail)
         for hosted in tuple(host.partitions.values()):
             host.guard(hosted, hosted.raft.resign, host.now())
@@ -225,13 +225,6 @@ class VolumeWatch:
         copy = f"a copy of about {time_text(at)}" if at else "an old copy"
         found = f"the volume of node {self._host.node_id} is {copy}, or has followed one"
         return Problem(Cause.VOLUME_REWOUND, f"{found}. It lacks later writes, {ADVICE}")
-
-    def _accept(self) -> None:
-        if self._is_rewound():
-            self._history = self._history.accepted(self._host.clock.now())
-            self._gaps_of_peers.clear()
-            self._store(lambda: None)
-            self._host.problems.clear(Cause.VOLUME_REWOUND)
 
     # The record.
 
@@ -266,18 +259,16 @@ class VolumeWatch:
 
 
 class _Gate:
-    """A `transport.server.Inbound`. Only a node that was rewound has one, so others pay nothing."""
+    """A `transport.server.Inbound`. Only a node that is rewound has one, so others pay nothing."""
 
-    def __init__(self, inbound: Inbound, is_closed: Callable[[], bool]) -> None:
+    def __init__(self, inbound: Inbound) -> None:
         self._inbound = inbound
-        self._is_closed = is_closed
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
-        if not self._is_closed():
-            self._inbound.raft_received(sender, partition_id, message)
+        """Drop it."""
 
     def request_received(self, sender: Hello, request: Request) -> None:
-        if self._is_closed() and request.operation not in ANSWERED_WHILE_REWOUND:
-            request.answer(Status.UNAVAILABLE, b"")
-        else:
+        if request.operation in ANSWERED_WHILE_REWOUND:
             self._inbound.request_received(sender, request)
+        else:
+            request.answer(Status.UNAVAILABLE, b"")

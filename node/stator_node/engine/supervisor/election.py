@@ -16,14 +16,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from stator_core.engine.quorum_recovery.record import Recovery
 from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION, Section
 from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView, hold_seconds
+from stator_node.engine.storage import exclusions
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
-from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.system_partition import folder_copy
@@ -103,7 +102,7 @@ class Election:
         """
         self._began = self._clock.monotonic()
         self._copy_of = folder_copy.incarnation_of(self._folder)
-        excluded = recoveries.excluded_nodes(self._folder)
+        excluded = exclusions.read(self._folder)
         self._incarnation.when_known(partial(self._learn_exclusions, excluded))
         while True:
             await self._poll()
@@ -127,12 +126,9 @@ class Election:
             pause = LOOK_SECONDS if self._waited() > PATIENCE_SECONDS else HURRIED_SECONDS
             await asyncio.sleep(pause * (0.5 + self._chance()))  # Two that race fall out of step.
 
-    def _has_copy_of_pool(self) -> bool:
-        return self._copy_of in ("", self._incarnation.name)
-
     def _learn_exclusions(self, of_copy: Iterable[str]) -> None:
-        if self._has_copy_of_pool():
-            self._view.links.hello.excluded.learn(of_copy)
+        if self._copy_of in ("", self._incarnation.name):
+            self._view.links.hello.excluded.add(of_copy)
 
     async def _poll(self) -> None:
         """Read the reports. While another leads a large pool, only news is needed at once."""
@@ -182,16 +178,11 @@ class Election:
         if not self._client.has_majority(view.nodes.keys() - {it.node_id for it in view.fresh()}):
             raise NotYet(f"most replicas of the system partition are silent; {self._silent()}")
         epoch = max(head.epoch, view.epoch) + 1
-        recovered = await recoveries.finished(view, epoch)
-        is_early = len(view.fresh()) < len(view.nodes) and self._waited() < PATIENCE_SECONDS
-        if (new := [each for each in recovered if each.epoch > head.epoch]) and is_early:
-            return None  # The catalog is corrected from the nodes' reports, so all should be in.
-        recoveries.check_reports(view, new, self._clock.now())
         head = await self._client.claim(self._name, head.epoch, epoch, at_once=at_once)
         if head.supervisor != self._name:
             return None
         try:
-            return await self._take_over(head, recovered)
+            return await self._take_over(head)
         except (PoolKeyRefused, StorageFailed) as error:
             if not isinstance(error, StoreAway):  # The fault is here: let another try.
                 self._rests_until = self._clock.monotonic() + LEASE_SECONDS
@@ -215,16 +206,14 @@ class Election:
             self._pool_key.open(name, sealed)
         self._opened, self._has_key = page.head.account_revision, True
 
-    async def _take_over(self, head: Head, recovered: list[Recovery]) -> Leadership:
+    async def _take_over(self, head: Head) -> Leadership:
         """Load the records after a successful claim."""
         self._pool_key.reload()
-        own = recoveries.own_copy(self._folder, recovered if self._has_copy_of_pool() else ())
         copy = FolderCopy(self._folder, self._client, head, self._pool_key)
         await copy.load(self._incarnation.name)
         store = ReplicatedStore(self._folder, self._client, copy.head, self._pool_key)
         if self._context.fitness is not None:
             store.on_copy_failed = self._context.fitness.disk.write_failed
-        recoveries.take_over(store, self._view, recovered, own)
         assert isinstance(self._view.links, SupervisorLinks)
         self._view.links.lead(store)
         for node_id in self._view.nodes.keys() - {node.node_id for node in self._view.fresh()}:

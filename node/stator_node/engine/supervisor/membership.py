@@ -136,12 +136,13 @@ class Membership:
         """Notify the nodes of each other and of the epoch, whenever those have changed.
 
         This goes on while the control store is unavailable, because its replicas may need the
-        addresses.
+        addresses. A new node is left out then, so that it stays free to join another pool.
         """
         members = self._view.members(without=self.replaced)
         with suppress(StoreAway):
             self._save(members=members)
-        await self._actions.introduce(members, epoch)
+        recorded = {key: member for key, member in members.items() if key in self._record.members}
+        await self._actions.introduce(recorded, epoch)
 
     def _save(self, **changes: Any) -> None:
         """Store the changes, and only then make them in memory. Raises StorageFailed."""

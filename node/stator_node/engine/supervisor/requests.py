@@ -36,7 +36,6 @@ from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.reported_replica import ReportedReplica
 from stator_node.engine.cluster_client.reports import NodeView, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -78,6 +77,7 @@ class SupervisorRequests:
         self._system = system
         self._account = account
         self._tables = tables
+        self.further_status: Mapping[str, Callable[[], object]] = {}  # of features, by member
         self._cluster_id = cluster_id
         self._view = view
         self._supervisor = supervisor
@@ -179,8 +179,6 @@ class SupervisorRequests:
     # The commands.
 
     async def _status(self, _: Members) -> Members:
-        stored = await recoveries.on_nodes(self._view)
-        unfinished = recoveries.unfinished(self._view, stored)
         states = self._supervisor.membership.states()
         leadership = self._supervisor.leadership
         reasons = *self._supervisor.awaited_nodes(), *self._supervisor.reasons
@@ -200,10 +198,8 @@ class SupervisorRequests:
             "under_replicated_seconds": self._supervisor.lacking_copies.seconds,
             "supervisor": self._view.links.hello.sender_id,
             "epoch": leadership.epoch,
-            "recoveries": recoveries.status(
-                leadership.store, leadership.epoch, self._clock.now(), stored
-            ),
-            "reasons": unfinished + [f"{each.subject}: {each.text}" for each in reasons],
+            "reasons": [f"{each.subject}: {each.text}" for each in reasons],
+            **{name: member() for name, member in self.further_status.items()},
         }
 
     async def _backups(self, members: Members) -> Members:

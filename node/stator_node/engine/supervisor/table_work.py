@@ -17,7 +17,6 @@ from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.reports import identifiers_of
 from stator_node.engine.cluster_client.view import NEWS_SECONDS, ClusterView
-from stator_node.engine.quorum_recovery import coordinator
 from stator_node.engine.supervisor.deleted_tables import check_whole
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
@@ -115,8 +114,6 @@ class ClusterTableWork:
         await change(table_status.index_backfilling)
         descriptions = self._supervisor.descriptions
         await self._until(lambda: descriptions.has_filled(table, index) or not is_wanted())
-        while is_wanted() and await coordinator.is_under_way(self._view):
-            await self._pause()
         if is_wanted():
             self._catalog.save(table_status.index_filled(tables[table.name], index.name))
         await change(table_status.index_active)

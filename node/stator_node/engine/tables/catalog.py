@@ -11,7 +11,7 @@ memory is on disk; no identifier or revision is ever given twice, not even after
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Set
+from collections.abc import Callable, Iterator
 from typing import Protocol
 
 import orjson
@@ -196,6 +196,28 @@ class Catalog:
             self._forget(descriptor.name)
         return descriptor
 
+    def hand_over(self, copy: Table, source: Table | None) -> None:
+        """In one write, save a filled table as `copy`, under another name or as a kept table.
+
+        `source` is a table that becomes a kept one in the same write. Raises StorageFailed.
+        """
+        saved = [self._revised(descriptor) for descriptor in (source, copy) if descriptor]
+        identifiers = {descriptor.identifier for descriptor in saved}
+        freed = [name for name, named in self.tables.items() if named.identifier in identifiers]
+        records: dict[bytes, Operation] = {
+            key: ("meta", key, None) for key in (TABLE_PREFIX + name.encode() for name in freed)
+        }
+        for descriptor in saved:
+            named_key = TABLE_PREFIX + descriptor.name.encode()
+            key = deleted_key(descriptor) if descriptor.is_kept else named_key
+            records[key] = descriptor_operation(key, descriptor)
+        self._write(list(records.values()), saved[-1])
+        for descriptor in saved:
+            (self.note_deleted if descriptor.is_kept else self._remember)(descriptor)
+        for name in freed:
+            if copy.is_kept or name != copy.name:
+                self._forget(name)
+
     def remove_deleted(self, descriptor: Table) -> None:
         """Forget a deleted table once nothing of it is left. Raises StorageFailed."""
         self._store.write([("meta", deleted_key(descriptor), None)], sync=True)
@@ -210,23 +232,6 @@ class Catalog:
     def forget_deleted(self, descriptor: Table) -> None:
         self.deleted.pop(descriptor.identifier, None)
         self._note_policies(descriptor.name)
-
-    @staticmethod
-    def begun(
-        tables: Iterable[Table], deleted: Iterable[Table], next_identifier: int
-    ) -> list[Operation]:
-        """Return the writes that make an empty store a catalog of these tables."""
-        return [
-            *(descriptor_operation(TABLE_PREFIX + each.name.encode(), each) for each in tables),
-            *(descriptor_operation(deleted_key(each), each) for each in deleted),
-            ("meta", IDENTIFIERS_KEY, next_identifier.to_bytes(8, "big")),
-        ]
-
-    def removals(self, names: Set[str], deleted: Set[int]) -> list[Operation]:
-        """Return the writes that remove all records but those of these tables and deleted ones."""
-        keys = [TABLE_PREFIX + name.encode() for name in self.tables.keys() - names]
-        keys += [deleted_key(self.deleted[each]) for each in self.deleted.keys() - deleted]
-        return [("meta", key, None) for key in sorted(keys)]
 
     @staticmethod
     def is_begun(store: ItemStore) -> bool:

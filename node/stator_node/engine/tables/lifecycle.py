@@ -273,6 +273,21 @@ class TableLifecycle:
             self.deletions.of_table("IndexDropped", table, evidence, IndexName=name)
         self._store(table)
 
+    def hand_over(self, copy: Table, source: Table | None) -> None:
+        """See `Catalog.hand_over`. Raises ResourceInUseException, StorageFailed."""
+        holder = self._catalog.tables.get(copy.name)
+        if not copy.is_kept and (
+            source is None or holder is None or holder.table_id != source.table_id
+        ):
+            table_status.check_absent(holder)
+        named = None if source is None else self._catalog.tables.get(source.name)
+        if source is not None and named is not None and named.identifier == source.identifier:
+            if (task := self._tasks.pop(source.name, None)) is not None:
+                del self._due[source.name]
+                task.cancel()
+            self.before_deletion(source)
+        self._catalog.hand_over(with_form_of_ids(copy, None), source)
+
     def why_not_collected(self, kept: Table) -> str | None:
         """Say what keeps a kept table's items, apart from its period. None: nothing does."""
         last_backup = None if kept.archive_timeline is None else NO_LAST_BACKUP

@@ -50,8 +50,7 @@ class OpenTransactions:
         """Return whether a leader must refuse this description for now."""
         state, known = hosted.state, hosted.commit.open
         assert state is not None
-        # A recovered partition ends no lock before its next description.
-        has_locks = bool(known.locks) and not state.is_unconfirmed
+        has_locks = bool(known.locks)
         if description.status == DELETED:
             return description.is_kept and (has_locks or bool(known.decisions))
         if not has_locks or not stream_shards.is_ending(state.shards, description):

@@ -1,4 +1,4 @@
-"""The storage nodes that a quorum recovery has excluded from the cluster for good.
+"""The storage nodes that are excluded from a pool for good. Only a migrated pool has any.
 
 A process has one such set, which all its HELLOs share and carry. So two processes know each other's
 before any other frame passes between them. The set only grows, and storage nodes store it.
@@ -26,16 +26,6 @@ class ExcludedNodes(Collection[str]):
     def listen(self, listener: Callable[[str], None]) -> None:
         """Call `listener` with each node that is added from now on."""
         self._listeners.append(listener)
-
-    def learn(self, of_peer: Iterable[str]) -> bool:
-        """Adopt a peer's set. Return False, and adopt nothing, if it is that of a rival recovery.
-
-        A recovery includes all earlier ones, so of two sets one contains the other. Otherwise two
-        parts of the cluster have excluded each other, and joining the sets would stop them both.
-        """
-        if (node_ids := set(of_peer)) > self._node_ids:
-            self.add(node_ids)
-        return node_ids <= self._node_ids
 
     def add(self, node_ids: Iterable[str]) -> None:
         added = sorted(set(node_ids) - self._node_ids)

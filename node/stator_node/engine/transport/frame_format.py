@@ -162,12 +162,12 @@ class Hello:
         # A gateway may remember a pool of which nothing is left, and a node a former address.
         if peer.role == "node" and peer.receiver_id in (None, self.sender_id):
             self.incarnation.take(peer.incarnation.name)
-        is_of_pool = self.incarnation.name == peer.incarnation.name
-        if is_of_pool and not self.excluded.learn(peer.excluded):
-            raise FrameRefused("two parts of this cluster were recovered separately: stop one")
+        self.incarnation.learn(peer.incarnation)
+        if self.incarnation.name == peer.incarnation.name:
+            self.excluded.add(peer.excluded)
         for node_id in (peer.sender_id, self.sender_id):
             if node_id in self.excluded:
-                raise FrameRefused(f"node {node_id} was excluded by a quorum recovery")
+                raise FrameRefused(f"node {node_id} is excluded from this pool for good")
 
     def check_supports(self, level: int) -> None:
         """Raise FrameRefused if the sender is too old for a cluster at this format level."""
@@ -191,6 +191,7 @@ def encode_hello(hello: Hello) -> bytes:
     members = {each.name: getattr(hello, each.name) for each in fields(hello)}
     shared: dict[str, object] = {
         "incarnation": hello.incarnation.name,
+        "has_served": hello.incarnation.has_served,
         "excluded": list(hello.excluded),
         "marks": hello.marks.by_node,
         "marks_passed_on": hello.marks.passed_on,
@@ -216,7 +217,8 @@ def decode_hello(payload: bytes) -> Hello:
         excluded = [*known.pop("excluded", ())]
         marks = RememberedMarks(known.pop("marks", None), members.get("marks_passed_on"))
         known["format_level"] = members["format_level"]  # The default is only for a sender.
-        known["incarnation"] = Incarnation(members.get("incarnation", ""))
+        has_served = members.get("has_served") is True
+        known["incarnation"] = Incarnation(members.get("incarnation", ""), has_served=has_served)
         hello = Hello(**known, excluded=ExcludedNodes(excluded), marks=marks)
     except FrameRefused:
         raise

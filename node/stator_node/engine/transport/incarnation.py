@@ -8,11 +8,35 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from stator_core.engine.system_partition import birth
+
 
 class Incarnation:
-    def __init__(self, name: str = "") -> None:
+    def __init__(self, name: str = "", *, has_served: bool = False) -> None:
         self.name = name  # empty until the process belongs to a pool
+        self.has_served = has_served  # It is said only of one that has a predecessor.
+        self.on_served: Callable[[], None] = lambda: None
         self._listeners: list[Callable[[], None]] = []
+
+    @property
+    def is_provisional(self) -> bool:
+        """Whether it has yet to get its predecessor's data. It may still be thrown away."""
+        return bool(birth.predecessor_of(self.name)) and not self.has_served
+
+    def note_served(self) -> None:
+        if self.is_provisional:
+            self.has_served = True
+            self.on_served()
+
+    def learn(self, other: Incarnation) -> None:
+        if other.has_served and other.name == self.name:
+            self.note_served()
+
+    def yields_to(self, other: Incarnation) -> bool:
+        """Return whether the other takes this one's place. None does that of a serving sibling."""
+        if birth.are_siblings(self.name, other.name):
+            return self.is_provisional and (other.has_served or other.name > self.name)
+        return other.name > self.name
 
     def when_known(self, listener: Callable[[], None]) -> None:
         """Call `listener` once there is a name, which may be now."""

@@ -18,6 +18,7 @@ import socket
 import ssl
 from collections.abc import Callable, Sequence
 
+from stator_core.engine.system_partition import birth
 from stator_core.problems import Cause
 from stator_node import periodic
 from stator_node.engine.transport.connection import FrameConnection
@@ -29,6 +30,7 @@ from stator_node.engine.transport.frame_format import (
     decode_refusal,
     encode_hello,
 )
+from stator_node.engine.transport.incarnation import Incarnation
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.printing import host_and_port
@@ -55,6 +57,7 @@ class Seeds:
         tls: Callable[[], ssl.SSLContext | None],
         *,
         takes_latest: bool = False,
+        only_serving: bool = False,
         one_listens: bool = False,
         reported_host: Callable[[], str | None] = lambda: None,
         problems: Problems | None = None,
@@ -64,12 +67,15 @@ class Seeds:
         `tls` is called for each connection, because certificates are renewed.
         `takes_latest`: a process without an incarnation takes the latest of those that answer.
         `superseded` is set once a pod of a later incarnation than the process's has answered.
+        `only_serving`: pods of a provisional incarnation count as silent.
         `one_listens`: only one of the pods listens, so the others' refusals are not logged.
         `reported_host`: one more host to try at the seeds' ports, which DNS may not know yet.
         `problems`: a storage node's. It has VolumeSuperseded while a later incarnation answers.
         """
         self.superseded = asyncio.Event()
+        self.on_succeeded: Callable[[str], None] = lambda _: None  # by one that has taken its data
         self._takes_latest = takes_latest
+        self._only_serving = only_serving
         self._problems = problems
         self._later = ""  # the refusal of a later incarnation, if the present look has met one
         self._one_listens = one_listens
@@ -109,8 +115,11 @@ class Seeds:
         self._later = ""
         if self._takes_latest and not self._hello.incarnation.name:
             answers = await asyncio.gather(*map(self._greet, unlinked))
-            names = [answer.incarnation.name for answer in answers if answer is not None]
-            self._hello.incarnation.take(max(names, default=""))
+            latest = Incarnation()
+            for answer in filter(None, answers):
+                if latest.yields_to(answer.incarnation):
+                    latest = answer.incarnation
+            self._hello.incarnation.take(latest.name)
             met = list(map(self._accept, unlinked, answers))
         else:
             met = await asyncio.gather(*map(self._meet, unlinked))
@@ -162,7 +171,8 @@ class Seeds:
         """Return the HELLO of the pod at an address, if one answers."""
         name = host_and_port(address.host, address.port)
         try:
-            return await shake_hands(address, self._hello, self._tls())
+            found = await shake_hands(address, self._hello, self._tls())
+            return None if self._only_serving and found.incarnation.is_provisional else found
         except ConnectionError as error:
             now = asyncio.get_running_loop().time()
             if self._one_listens and any(map(self._is_linked, self._met.values())):
@@ -180,16 +190,23 @@ class Seeds:
         name, own = host_and_port(address.host, address.port), self._hello.incarnation
         if own.excludes(found.incarnation):
             self._complaints.say(name, refusal := own.refusal(found.sender_id, found.incarnation))
-            if found.incarnation.name > own.name:
-                self._later = refusal
-                self.superseded.set()
+            if own.yields_to(found.incarnation):
+                self._note_later(found.incarnation, refusal)
             return False
+        own.learn(found.incarnation)
         if own.name == found.incarnation.name:
-            self._hello.excluded.learn(found.excluded)
+            self._hello.excluded.add(found.excluded)
         self._complaints.well(name)
         self._met[address] = found.sender_id
         self._joined(found, address)
         return True
+
+    def _note_later(self, later: Incarnation, refusal: str) -> None:
+        self.superseded.set()
+        if birth.own_part(self._hello.incarnation.name) > birth.predecessor_of(later.name):
+            self._later = refusal
+        elif later.has_served:
+            self.on_succeeded(later.name)
 
 
 async def shake_hands(address: Address, hello: Hello, tls: ssl.SSLContext | None) -> Hello:

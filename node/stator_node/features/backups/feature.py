@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
     from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
     from stator_node.features.backups.jobs.service import BackupService
+    from stator_node.features.backups.jobs.tasks import TaskRunner
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.storage import StorageRole
 
@@ -24,6 +25,7 @@ class Backups(Feature):
     operations = OPERATIONS
     service: BackupService  # This and the archive belong to the present control role.
     archive: ArchiveManager | None  # None: there is no object store
+    tasks: TaskRunner  # of the storage role
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
         if (store := settings.store) is None:
@@ -66,4 +68,4 @@ class Backups(Feature):
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.wiring import storage
 
-        storage.attach(role)
+        self.tasks = storage.attach(role)

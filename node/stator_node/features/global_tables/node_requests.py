@@ -46,7 +46,6 @@ class ReplicationRequests:
         self._cluster = ClusterReplication(node.partition_calls)
         means = CopyMeans(host.snapshot_resources.walker, Clients(host.meters.consumed))
         self._replicator = Replicator(carrier, self._cluster.arrivals.deliver, means, host.clock)
-        self._replicator.members.lost_groups = node.recoveries.lost_strong_groups
         node.expiries.confirmed_at = self._replicator.confirmed_at
         node.items.has_regions = True
         self.families = self._replicator.families

@@ -69,7 +69,6 @@ from stator_node.engine.cluster_client.reports import NodeView
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
-from stator_node.engine.supervisor.recoveries import excluded_nodes
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
@@ -128,7 +127,6 @@ class OperatorRequests:
         self._cluster_id = cluster_id
         self._view = view
         self._supervisor = supervisor
-        self._excluded_pods = sorted(set(excluded_nodes(supervisor.leadership.store).values()))
         self._clock = clock
         self._handlers: Handlers = {
             ("GET", "pool", 1): self._pool,
@@ -204,7 +202,7 @@ class OperatorRequests:
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
         facts["incarnation"] = self._view.links.hello.incarnation.name
-        facts["excluded_pods"] = self._excluded_pods
+        facts["excluded_pods"] = []
         unseen = [] if self._tables is None else self._tables.unseen_kept()
         facts["unseen_kept"] = sorted({name for name, _ in unseen})
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}

@@ -118,13 +118,6 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     )
 
 
-def with_access_of(source: Table, served: Table) -> Table:
-    """Return the source with the policies and tags that its restored table has been given since."""
-    labels = (each.stream_label for each in served.policies if each.stream_label)
-    label = max(labels, default=source.latest_stream_label)
-    return source.changed(policies=served.policies, tags=served.tags, latest_stream_label=label)
-
-
 def _policies(source: Table, arn: str, label: str | None) -> tuple[ResourcePolicy, ...]:
     """Return the source's policies, with that of its stream rewritten to name the new stream."""
     own = [each for each in source.policies if each.stream_label is None]

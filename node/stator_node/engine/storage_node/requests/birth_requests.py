@@ -1,6 +1,6 @@
 """Keeps a node's incarnation, and answers the request that gives a pool its birth.
 
-    incarnation   in the family "meta", with a checksum: {"version": 1, "name"}
+    incarnation   in the family "meta", with a checksum: {"version": 1, "name", "has_served"}
     BIRTH         {"incarnation", "nodes", "members"}; `members` is a list as in JOIN
 
 Invariant: the incarnation and the system partition's first replica become durable together, before
@@ -21,6 +21,7 @@ from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.requests.control_requests import OK
 from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.incarnation import Incarnation
 from stator_node.engine.transport.server import FrameServer, Request
 from stator_node.interfaces import ItemStore, Operation
 
@@ -30,15 +31,17 @@ VERSION: Final = 1
 INCARNATION_KEY: Final = b"incarnation"
 
 
-def stored_incarnation(store: ItemStore) -> str:
-    """Return the name, which is empty if there is none. Raises log_format.LogDamaged."""
+def stored_incarnation(store: ItemStore) -> Incarnation:
+    """Return it, without a name if there is none. Raises log_format.LogDamaged."""
     if (stored := store.get_from("meta", INCARNATION_KEY)) is None:
-        return ""
-    return str(orjson.loads(log_format.without_checksum(INCARNATION_KEY, stored))["name"])
+        return Incarnation()
+    members = orjson.loads(log_format.without_checksum(INCARNATION_KEY, stored))
+    return Incarnation(members["name"], has_served=members.get("has_served", False))
 
 
-def incarnation_operation(name: str) -> Operation:
-    content = orjson.dumps({"version": VERSION, "name": name})
+def incarnation_operation(name: str, *, has_served: bool = False) -> Operation:
+    members = {"version": VERSION, "name": name} | ({"has_served": True} if has_served else {})
+    content = orjson.dumps(members)
     return "meta", INCARNATION_KEY, log_format.with_checksum(INCARNATION_KEY, content)
 
 
@@ -49,10 +52,12 @@ class BirthRequests:
         self._members = members
         self._server = server
         self._incarnation = host.links.hello.incarnation
-        if name := stored_incarnation(host.store):
-            self._incarnation.take(name)
+        if (stored := stored_incarnation(host.store)).name:
+            self._incarnation.take(stored.name)
+            self._incarnation.learn(stored)
         else:
             self._incarnation.when_known(self._join_pool)
+        self._incarnation.on_served = self._store_served
 
     def receive(self, request: Request) -> None:
         """Answer a BIRTH, which may be repeated. Raises ValueError, KeyError."""
@@ -70,6 +75,9 @@ class BirthRequests:
         request.answer(Status.RESULT, OK)
         self._incarnation.take(birth.incarnation)
         self._members.learn(asked["members"] | self._members.known)
+
+    def _store_served(self) -> None:
+        self._host.sync.write_now([incarnation_operation(self._incarnation.name, has_served=True)])
 
     def _join_pool(self) -> None:
         logger.debug("this node belongs to incarnation %s", self._incarnation.name)

@@ -488,7 +488,7 @@ def _awaits_regions(state: PartitionState, operation: int) -> bool:
     So must the end of a lock. Only a replica gives an item its transaction's commit time, and with
     the present time it would replace the later writes that other Regions have.
     """
-    if state.table.replication or not (state.is_unconfirmed or state.table.awaits_regions):
+    if state.table.replication or not state.table.awaits_regions:
         return False
     if _is_of_no_table(state):
         return False

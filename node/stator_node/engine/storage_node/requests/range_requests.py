@@ -76,7 +76,7 @@ def _describe(host: ReplicaHost, transactions: OpenTransactions, request: Reques
     state = hosted.state
     assert state is not None
     state.check_description(description)
-    if description.revision > state.table.revision or state.is_unconfirmed:
+    if description.revision > state.table.revision:
         # A second entry for this epoch would be ignored, and writes would wait for it in vain.
         if not hosted.awaits_description:
             if transactions.must_wait(hosted, description):

@@ -29,8 +29,6 @@ class FillFacts(TypedDict):
     """
 
     table_id: str | None
-    recovery: NotRequired[int]  # the epoch of the quorum recovery after which it began again
-    is_protected: NotRequired[bool]  # Its table had deletion protection before that recovery.
 
 
 class CopyFacts(FillFacts, total=False):
@@ -114,7 +112,7 @@ class TaskFacts(TypedDict):
 
 
 class RestoreTaskFacts(TaskFacts):
-    moment: list[Any]
+    moment: NotRequired[list[Any]]  # of the archive. Another source has members of its own.
     share: Sequence[int]
     is_at_full_speed: bool
     by_files: bool

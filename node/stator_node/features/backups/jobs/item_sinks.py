@@ -41,7 +41,6 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls, Sca
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.quorum_recovery import coordinator
 from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.step_runner import run_step
 from stator_node.pending import Pending, side_by_side, then
@@ -185,8 +184,6 @@ class ClusterSink:
             if not end:
                 return False
             place = int(end, 16)
-        if await coordinator.is_under_way(self._partition_calls.view):
-            raise ServiceUnavailable("a quorum recovery is not finished")
         return True
 
 

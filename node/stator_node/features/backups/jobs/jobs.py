@@ -18,7 +18,6 @@ from typing import Any, Generic, NamedTuple, TypeGuard, TypeVar
 
 import orjson
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     InternalServerError,
     ProvisionedThroughputExceededException,
@@ -48,7 +47,6 @@ FOR_ARCHIVE = "the archive does not have all of that moment yet"
 # These are values of `failure`.
 CANCELLED = "it was cancelled"
 OVERDUE = "it has waited too long"
-REWOUND = "a quorum recovery has lost its progress"
 # Errors that may pass by themselves, so the work is tried again.
 PASSING = (
     StoreFailed,
@@ -119,7 +117,6 @@ class Jobs:
         self._clock = clock
         self._storage_failed = storage_failed
         self._works: dict[str, Callable[[AnyJob], Awaitable[None]]] = {}
-        self._reconcilers: dict[str, Callable[[AnyJob, Rewind], None]] = {}
         self._tasks: dict[asyncio.Task[None], AnyJob] = {}
         self._jobs: dict[tuple[str, str], AnyJob] = {}
         self._interrupted: list[AnyJob] = []
@@ -139,39 +136,13 @@ class Jobs:
             if job.ended is None:
                 self._interrupted.append(job)
 
-    def register[F](
-        self,
-        kind: Kind[F],
-        work: Callable[[Job[F]], Awaitable[None]],
-        reconcile: Callable[[Job[F], Rewind], None],
-    ) -> None:
+    def register[F](self, kind: Kind[F], work: Callable[[Job[F]], Awaitable[None]]) -> None:
         """Set the work of a kind. Its job ends when the work returns, which may have set `failure`.
 
         Work that raises one of PASSING is begun again. Any other exception fails the job.
 
-        After a quorum recovery, `reconcile` corrects a job before it resumes. The job may have
-        ended long ago, or have lost what it has written.
         """
         self._works[kind.name] = work
-        self._reconcilers[kind.name] = reconcile
-
-    def reconcile(self, rewind: Rewind) -> None:
-        """Correct the interrupted jobs after a quorum recovery, and end those that cannot run here.
-
-        This is one of `ControlRole.reconcilers`.
-        """
-        for job in self._interrupted:
-            if reconcile := self._reconcilers.get(job.kind):
-                reconcile(job, rewind)
-            else:
-                self.end_rewound(job, "start it again")
-            self.save(job)
-        self._interrupted = [job for job in self._interrupted if job.ended is None]
-
-    def end_rewound(self, job: AnyJob, advice: str) -> None:
-        """Fail a job that is being reconciled, so that none of its work runs again."""
-        job.failure = job.failure or f"{REWOUND}: {advice}"
-        job.ended, job.waits_for = round(self._clock.now(), 3), None
 
     def get[F](self, kind: Kind[F], name: str) -> Job[F] | None:
         return self._jobs.get((kind.name, name))
@@ -253,8 +224,10 @@ class Jobs:
             self._may_have_old_parts = False
 
     def resume(self) -> None:
+        """Begin the interrupted jobs. Those that need an archive wait for a start with one."""
         while self._interrupted:
-            self._begin(self._interrupted.pop())
+            if (job := self._interrupted.pop()).kind in self._works:
+                self._begin(job)
 
     def stop(self) -> None:
         for task in self._tasks:

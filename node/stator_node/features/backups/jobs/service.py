@@ -43,7 +43,7 @@ from stator_node.features.backups.jobs.restore.restores import Restores
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
-from stator_node.features.backups.jobs.task_requests import WORKS, reader_of
+from stator_node.features.backups.jobs.task_requests import WORKS, NoStore, reader_of
 from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner
 from stator_node.features.backups.jobs.transfer.bulk_puts import BulkPuts
 from stator_node.features.backups.jobs.transfer.exports import Exports
@@ -102,13 +102,16 @@ class BackupService:
         self._operations: dict[str, Operation] = {
             name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
         }
+        cache = archive_manager.shared.retained_points.segment_cache if archive_manager else None
+        objects = store or NoStore()
+        reader = reader_of(objects, scratch, records, reserve_bytes, cache)
+        clients, walker = Clients(consumed), walker or Walker(records)
+        context = TaskContext(objects, reader, sink, walker, clients, clients, file_sink)
+        self.tasks = TaskRunner(context, WORKS)
+        workers = make_workers(self.tasks)
+        self.loader = TableLoader(catalog, lifecycle, sink, workers, self.jobs)
         if archive_manager is not None and store is not None:
-            cache = archive_manager.shared.retained_points.segment_cache
-            reader = reader_of(store, scratch, records, reserve_bytes, cache)
-            clients, walker = Clients(consumed), walker or Walker(records)
-            context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
-            workers = make_workers(TaskRunner(context, WORKS))
-            working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
+            working = self.jobs, self.loader, workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock
             self._context = BackupContext(*parts)
             self._add_jobs(self._context, sink)
@@ -128,7 +131,7 @@ class BackupService:
         self._chores += (self.jobs.end_overdue, backups.end_overdue, backups.expire)
         self._chores.append(self._last_backups.round)
         self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
-        self._chores += (partial(context.loader.clear_orphans, self.jobs), bulk_puts.release_ended)
+        self._chores += (context.loader.clear_orphans, bulk_puts.release_ended)
 
     def restore_pools(self, records: ControlRecords) -> RestoreGate:
         """Answer StatorRestoreAll. It needs an archive. Call it before `run`."""
@@ -173,8 +176,6 @@ class BackupService:
 
     async def run(self) -> None:
         """Take up the jobs that were interrupted. Cancelling this ends all work."""
-        if self._context is None:
-            return
         self.jobs.resume()
         try:
             while True:
@@ -189,7 +190,8 @@ class BackupService:
                 await asyncio.sleep(ROUND_SECONDS)
         finally:
             self.jobs.stop()
-            self._last_backups.stop()
+            if self._context is not None:
+                self._last_backups.stop()
             self._requests.cancel()
 
     def _start(self, name: str, body: Members, caller: Caller) -> Pending[bytes]:

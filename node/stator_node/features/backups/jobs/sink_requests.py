@@ -79,8 +79,6 @@ def _of_new_table(
         guard.check_held(place_key(held.table.identifier, int(body, 16)))
         is_filled = all(each.filled is None for each in held.cursors)
         is_so = is_filled and not held.table.defers_indexes and has_delivered(executor.store, held)
-        # A promoted survivor may lack items, and the supervisor may not know of the recovery yet.
-        is_so = is_so and not held.is_unconfirmed
         return b"%x" % held.descriptor.range.end if is_so else b""
 
     return {OperationCode.LOAD: load_batch, OperationCode.IS_INDEXED: is_indexed}

@@ -3,7 +3,7 @@
 The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, its
 tasks, and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only
 when its indexes have all that was written; one whose job has ended or is lost is taken away,
-unless it has served or is protected. A quorum recovery protects one that may have served.
+unless it has served or is protected.
 """
 
 from __future__ import annotations
@@ -13,40 +13,38 @@ import contextlib
 import logging
 from collections.abc import Callable
 from dataclasses import replace
-from enum import Enum, auto
 from functools import partial
-from typing import Any
+from operator import itemgetter
+from typing import Any, cast
 
 from stator_core.engine.placement.first_partitions import partitions_for
 from stator_core.engine.placement.readiness import power_of_two
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError
+from stator_core.json_types import Json
 from stator_core.model.evidence.tables import DropEvidence, is_unserved, job_cancelled, never_served
-from stator_core.model.tables.table import Fill, Table
+from stator_core.model.keys.key_format import segment_bounds
+from stator_core.model.tables.table import Fill, Table, to_json
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.facts import (
+    CopyJob,
     FillJob,
+    TaskFacts,
 )
 from stator_node.features.backups.jobs.item_sinks import ItemSink
-from stator_node.features.backups.jobs.jobs import CANCELLED, REWOUND, Jobs, with_retries
-from stator_node.features.backups.jobs.workers import Workers
+from stator_node.features.backups.jobs.jobs import CANCELLED, Jobs, with_retries
+from stator_node.features.backups.jobs.restore import restore_task
+from stator_node.features.backups.jobs.tasks import Step
+from stator_node.features.backups.jobs.workers import Task, Workers
 from stator_node.interfaces import Caller
+from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 FOR_DELETION = "its table is being deleted"
-FOR_DESCRIPTION = "not all partitions of its table have a leader that knows of the recovery"
 FOR_EVIDENCE = "its table is deleted once all its partitions say that it has never served"
-KEPT = "its table is kept, because it may have served before a quorum recovery, but may lack items"
-
-
-class Filling(Enum):
-    """What a job finds of its table after a quorum recovery."""
-
-    GOES_ON = auto()
-    BEGINS_AGAIN = auto()
-    ENDED = auto()
+KEPT = "its table is kept, because it is protected, but may lack items"
 
 
 def shares_for(items: int, size: int, workers: int) -> int:
@@ -61,9 +59,15 @@ class TableLoader:
     """
 
     def __init__(
-        self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink, workers: Workers
+        self,
+        catalog: Catalog,
+        lifecycle: TableLifecycle,
+        sink: ItemSink,
+        workers: Workers,
+        jobs: Jobs,
     ) -> None:
         self._workers = workers
+        self._jobs = jobs
         self._catalog = catalog
         self._lifecycle = lifecycle
         self._sink = sink
@@ -91,31 +95,6 @@ class TableLoader:
         desired = job.facts["table_id"]
         return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
 
-    def reconcile(self, job: FillJob, rewind: Rewind) -> Filling:
-        """Compare a job with its table, which `quorum_recovery/fills.py` has prepared."""
-        table = self.table_of(job)
-        if table is None or table.status == "DELETING":
-            if rewind.includes_records:  # Its name may be another table's by now.
-                job.failure = job.failure or f"{REWOUND}: its table is gone, so start it again"
-        elif table.fill is None:
-            return Filling.ENDED
-        elif rewind.concerns(table.name) and job.failure is None:
-            job.facts["recovery"] = rewind.epoch
-            job.facts["is_protected"] = table.name in rewind.protected
-            rewind.note(table.name, f"its {job.kind} begins again")
-            return Filling.BEGINS_AGAIN
-        return Filling.GOES_ON
-
-    async def until_described(self, job: FillJob) -> None:
-        """Wait until the partitions take the items of a job that has begun again."""
-        while "recovery" in job.facts and job.failure is None and (table := self.table_of(job)):
-            is_loading = table.is_being_filled and table.partitions_on_creation
-            if not is_loading or self._workers.is_described(table):
-                job.waits_for = None
-                return
-            job.waits_for = FOR_DESCRIPTION
-            await asyncio.sleep(LOOK_SECONDS)
-
     def divide(self, job: FillJob, *, size: int, items: int = 0) -> int:
         """Give the table partitions for about this size, once. Return the number of shares."""
         table, workers = self.table_of(job), self._workers.count
@@ -126,16 +105,57 @@ class TableLoader:
             self._lifecycle.save(deferring if defers else table.changed(fill=fill))
         return shares_for(items, size, workers)
 
+    async def copy(
+        self,
+        job: CopyJob,
+        table: Table,
+        source: Callable[[tuple[int, int]], Json],
+        *,
+        size: int,
+        items: int = 0,
+        reader: Reader | None = None,
+        needs_store: bool = True,
+        on_found: Callable[[Any], None] = lambda _: None,
+    ) -> None:
+        """Have tasks of `restore_task.py` copy into the table, all shares side by side.
+
+        `source` returns the facts by which the task of a share finds what it reads.
+        `on_found` gets what a step has found, before the job is saved.
+        """
+        count = self.divide(job, size=size, items=items)
+        shares = job.facts["shares"] = job.facts["shares"] or [(0, 0, False, "")] * count
+        common = {
+            "table": to_json(table),
+            "is_at_full_speed": job.facts.get("is_at_full_speed", False),
+            "by_files": self._workers.suit_files(self.table_of(job) or table, size),
+        }
+
+        async def copy_share(number: int) -> None:
+            async def note(step: Step) -> None:
+                shares[number] = itemgetter("items", "size", "is_done", "position")(step.progress)
+                on_found(step.found)
+                self._jobs.save(job)
+
+            share = number, len(shares)
+            facts = cast("TaskFacts", {**common, **source(share), "share": share})
+            task = Task(
+                number, facts, table.identifier, segment_bounds(*share)[0], reader, needs_store
+            )
+            await self._workers.run(job, task, restore_task.progress_of(*shares[number]), note)
+
+        await side_by_side(map(copy_share, range(len(shares))))
+
+    async def until_indexed(self, job: FillJob) -> None:
+        """Return when the indexes have all items. The table is still being filled then."""
+        while (table := self.table_of(job)) is not None and table.is_being_filled:
+            if await with_retries(job, partial(self._is_indexed, table)):
+                return
+            await asyncio.sleep(LOOK_SECONDS)
+
     async def finish(self, job: FillJob, amend: Callable[[Table], Table] = lambda it: it) -> None:
         """Return when the table is ACTIVE. `amend` changes it as its filling ends."""
-
-        def complete(filled: Table) -> Table:
-            """Lift the protection that a quorum recovery has added, but not a person's."""
-            done = amend(filled.changed(deletion_protection=False))
-            return done.changed(deletion_protection=True) if job.facts.get("is_protected") else done
-
         while (table := self.table_of(job)) is not None and table.fill is not None:
-            await with_retries(job, partial(self._end_filling, table, complete))
+            await with_retries(job, partial(self._end_filling, table, amend))
             await asyncio.sleep(LOOK_SECONDS)
 
     async def abandon(self, job: FillJob) -> None:
@@ -172,9 +192,10 @@ class TableLoader:
             return job_cancelled(table, job.kind, reported)
         return never_served(table, job.kind if job else None, reported, all_answer=all_answer)
 
-    async def clear_orphans(self, jobs: Jobs) -> None:
+    async def clear_orphans(self) -> None:
         """Delete the unfinished tables whose job has ended or is lost. Serve protected ones."""
-        desired = {job.facts.get("table_id") for job in jobs.running()}
+        desired = {job.facts.get("table_id") for job in self._jobs.running()}
+        desired.update(*(job.facts.get("table_ids", ()) for job in self._jobs.running()))
         for table in list(self._catalog.tables.values()):
             # Another Region fills a replica.
             if table.is_being_filled and not table.replication and table.table_id not in desired:
@@ -198,9 +219,15 @@ class TableLoader:
     async def _end_filling(self, table: Table, amend: Callable[[Table], Table]) -> None:
         """Take the next step of a table that gets no more items. Raises DynamoDBError."""
         assert table.fill is not None
+        if await self._is_indexed(table):
+            self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
+
+    async def _is_indexed(self, table: Table) -> bool:
+        """Have the indexes filled, and return whether they are. Raises DynamoDBError."""
+        assert table.fill is not None
         if table.defers_indexes:
             self._lifecycle.save(table.changed(fill=replace(table.fill, defers_indexes=False)))
         elif table.is_being_filled and await self._sink.is_indexed(table):
             present = self._catalog.tables.get(table.name)
-            if present is not None and present.revision == table.revision:
-                self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
+            return present is not None and present.revision == table.revision
+        return False

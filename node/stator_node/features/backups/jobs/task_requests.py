@@ -16,8 +16,9 @@ import orjson
 from stator_core.engine.scheduling import Clients
 from stator_core.json_types import Json
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.object_store.bucket import NO_TERMS, Bucket, Store, StoreFailed, Terms
 from stator_node.engine.transport.frame_format import Status
+from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.reading.segment_cache import SegmentCache
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
@@ -65,7 +66,19 @@ def reader_of(
     return Reader(store.archive, scratch, cipher, reserve_bytes, cache=cache)
 
 
-def register(node: Node, store: Store, folder: Path | None) -> None:
+class NoStore:
+    """The `Store` of a process that has none. It still runs the tasks that need none."""
+
+    archive = NoArchive()
+
+    def bucket(self, name: str, terms: Terms = NO_TERMS) -> Bucket:
+        raise StoreFailed("this process has no object store")
+
+
+def register(node: Node, store: Store | None, folder: Path | None) -> TaskRunner:
+    if store is not None:
+        node.requests.reported[TASKS] = lambda: True
+    store = store or NoStore()
     scratch = folder and folder / SCRATCH
     reader = reader_of(store, scratch, node.host.store, lambda: node.reserve_bytes())
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
@@ -94,5 +107,5 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
         runner.stop()
 
     node.requests.register({OperationCode.TASK: receive})
-    node.requests.reported[TASKS] = lambda: True
     node.background.append(when_cancelled(stop))
+    return runner

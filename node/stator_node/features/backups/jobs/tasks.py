@@ -61,8 +61,12 @@ Work = Callable[[TaskContext, AnyJob, Json], AsyncGenerator[Step]]
 class TaskRunner:
     def __init__(self, context: TaskContext, works: Mapping[str, Work]) -> None:
         self._context = context
-        self._works = works
+        self._works = dict(works)
         self._running: dict[tuple[Any, ...], _Running] = {}
+
+    def register(self, name: str, work: Work) -> None:
+        """Add another feature's kind of task."""
+        self._works[name] = work
 
     async def answer(self, request: Json, reader: Reader | None = None) -> Json:
         """Answer within `ANSWER_SECONDS`, or raise what has failed the task.

@@ -55,6 +55,7 @@ class Task:
     fills: int | None = None
     place: int | None = None
     reader: Reader | None = None
+    needs_store: bool = True
 
 
 class Workers:
@@ -175,8 +176,6 @@ class _OwnAssignment:
         self._own = own
         self._task = task
         self._id = {"id": [job.kind, job.name, task.share]}
-        if "recovery" in job.facts:  # A task from before it may count writes that are lost.
-            self._id["id"].append(job.facts["recovery"])
 
     async def ask(self, progress: Json) -> Json:
         """Ask for the step after `progress`. `tasks.py` describes the answer."""
@@ -277,7 +276,8 @@ class _Assignment(_OwnAssignment):
     def _assign(self) -> Json | None:
         """Give the task to a process and return None, or return why it waits."""
         view, tasks = self._view, self._workers.tasks
-        if not self._asks_nodes or not all(node.report.tasks for node in view.fresh()):
+        lacks_store = self._task.needs_store and not all(node.report.tasks for node in view.fresh())
+        if lacks_store or not self._asks_nodes:
             self._give_to(OWN)
             return None
         able = [

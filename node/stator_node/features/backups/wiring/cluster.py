@@ -37,6 +37,7 @@ def archive_and_service(
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.health.pool_problems = partial(pool_problems, view)
     manager.shared.interval = _interval(role)
+    manager.shared.is_provisional = lambda: view.links.hello.incarnation.is_provisional
     if role.settings.store is not None:
         manager.store_changes.in_use = partial(_stores, role.settings.store.fingerprint, view)
         if not data.probes_store:  # Only a supervisor apart from the nodes' directories probes.

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
-from stator_core.engine.quorum_recovery.record import OF_DELETED
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.access.authorization.required import ARCHIVED_TABLE
-from stator_core.model.tables.status import DELETED
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.settings import StoreSettings, place_of
 from stator_node.engine.object_store.store import open_store
@@ -41,8 +37,6 @@ def attach(
         role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)
     role.operations |= service.operations()
     role.before_purge.append(service.check_purge)
-    role.reconcilers["archive"] = partial(_reconcile_archive, role, archive)
-    role.reconcilers["jobs"] = service.jobs.reconcile
     role.finders[ARCHIVED_TABLE] = service.archived_tables
     role.run(archive.run)
     role.run(service.run)
@@ -61,18 +55,3 @@ def home_of(folder: Path, store: StoreSettings) -> Home:
         has_archive = archive.is_relative_to(folder)  # Then so has any copy, even at this path.
     directory = str(folder) if has_archive else f"{folder.stat().st_ino}:{folder}"
     return Home(directory, store.fingerprint.partition("-")[0])
-
-
-def _reconcile_archive(role: ControlRole, archive: ArchiveManager, rewind: Rewind) -> None:
-    """Correct the archive after a quorum recovery.
-
-    A timeline goes on only if the table has all its writes, and has never stopped feeding it.
-    """
-    if rewind.includes_records:
-        archive.distrust_record()
-    for table in archive.shared.fed_tables():
-        leaders = role.view.leaders_of(table.identifier) if rewind.includes_records else ()
-        has_left = any(each.table.archive_timeline != table.archive_timeline for each in leaders)
-        name = table.name + OF_DELETED if table.status == DELETED else table.name
-        if has_left or not rewind.lost_writes.isdisjoint((name, table.name)):
-            archive.leave_timeline(table)

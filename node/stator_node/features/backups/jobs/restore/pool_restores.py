@@ -14,7 +14,6 @@ import asyncio
 from collections import Counter
 from dataclasses import replace
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
 from stator_core.features.backups.archive import pool_plan
@@ -73,7 +72,7 @@ class PoolRestores:
         self._settings: Settings | None = None  # of the running job, once it has read them
         context.life.check_creation = self.gate.check_creation
         tables.before_serving = self._before_serving
-        context.jobs.register(POOL_RESTORE, self._work, self._reconcile)
+        context.jobs.register(POOL_RESTORE, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {"StatorRestoreAll": self._answer}
@@ -243,16 +242,6 @@ class PoolRestores:
 
     # The job.
 
-    def _reconcile(self, job: PoolRestoreJob, rewind: Rewind) -> None:
-        """End a job that a quorum recovery has rewound to before it had begun all its parts.
-
-        Going on could bring back tables and access keys that were deleted after its end.
-        """
-        facts = job.facts
-        has_begun = facts["has_records"] and len(self._children(job)) == len(facts["tables"])
-        if rewind.includes_records and not has_begun:
-            self._jobs.end_rewound(job, "ask for it again if it had not ended")
-
     async def _work(self, job: PoolRestoreJob) -> None:
         why = None
         if job.failure is None:
@@ -302,7 +291,7 @@ class PoolRestores:
                 await asyncio.sleep(LOOK_SECONDS)
             elif children and all(each.failure for each in children):
                 return
-            else:  # It has no tables, or they have served before a quorum recovery.
+            else:  # It has no tables.
                 self._restore_records(job, settings)
         self._adopt_tables(job, settings.record)
 

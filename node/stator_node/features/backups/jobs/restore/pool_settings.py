@@ -44,7 +44,7 @@ def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRe
     texts = [text for _, text in policies(record.tables, opened, records)]
     texts += [text for _, text in policies(history.newest.tables, latest, records)]
     warnings += _revoke(opened, latest, texts, records)
-    warnings += _follow_streams(opened, record.tables, records)
+    warnings += follow_streams(opened, record.tables, records)
     tables = {each.name: each for each in record.tables}
     warnings += _fit_tables(tables, plans, history, texts)
     return Settings(replace(record, tables=tuple(tables.values())), opened, warnings)
@@ -71,7 +71,7 @@ def _revoke(
     return [text] if changed else []
 
 
-def _follow_streams(
+def follow_streams(
     opened: dict[str, ByName], tables: Iterable[Table], records: ControlRecords
 ) -> list[str]:
     successors = {

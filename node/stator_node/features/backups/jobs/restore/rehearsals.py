@@ -13,7 +13,6 @@ from functools import partial
 
 import orjson
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     DynamoDBError,
     IdempotentParameterMismatchException,
@@ -55,7 +54,7 @@ class Rehearsals:
         self._scan = scan
         self._turn = asyncio.Lock()
         self._table_id: str | None = None  # of the scratch table that is in use
-        context.jobs.register(REHEARSAL, self._work, self._reconcile)
+        context.jobs.register(REHEARSAL, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {"StatorRehearse": self._answer, "StatorCancelRehearsal": self._cancel}
@@ -113,9 +112,6 @@ class Rehearsals:
         table = source_table(self._context.catalog.tables, name)
         recovery.required_window(self._archive_manager.window(table), name)
         return table
-
-    def _reconcile(self, job: RehearsalJob, rewind: Rewind) -> None:
-        """Change nothing: a rehearsal that resumes always begins again, with a new table."""
 
     async def _work(self, job: RehearsalJob) -> None:
         if job.failure or job.facts["found"]:

@@ -1,6 +1,7 @@
-"""The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
+"""The task of a restore or rehearsal: copies a share of its source to the new table.
 
-It reads with `reading/reader.py`. A large table is written in sorted runs (`jobs/run_writing.py`),
+The source is a moment of the archive (`reading/reader.py`), or any other `ShareSource`.
+A large table is written in sorted runs (`jobs/run_writing.py`),
 and any other in batches of items (`jobs/item_sinks.py`).
 
     progress   items, size, is_done, position: the source's stored key to go on from, in hex
@@ -9,8 +10,9 @@ and any other in batches of items (`jobs/item_sinks.py`).
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator
-from contextlib import aclosing
+from contextlib import AbstractAsyncContextManager, aclosing
 from functools import partial
+from typing import Protocol
 
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.ingestion.sorted_runs import Piece
@@ -19,6 +21,7 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.json_types import Json
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion import file_sinks
+from stator_node.features.backups.archive.reading.state import Retried
 from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.facts import RestoreTask
 from stator_node.features.backups.jobs.jobs import with_retries
@@ -27,20 +30,41 @@ from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.scheduler import Batches
 
 
+class ShareSource(Protocol):
+    """The items of a share, whose stored keys lie before `end`. `reading/state.py` is one."""
+
+    end: bytes
+
+    def items(self, start: bytes, retried: Retried) -> AsyncGenerator[list[SizedItem]]: ...
+
+    def pieces(self, start: bytes, retried: Retried) -> AsyncGenerator[Piece]: ...
+
+
+Opening = AbstractAsyncContextManager[ShareSource]
+
+
 def steps(context: TaskContext, task: RestoreTask, progress: Json) -> AsyncGenerator[Step]:
+    state = context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"])
+    return steps_from(state, context, task, progress)
+
+
+def steps_from(
+    source: Opening, context: TaskContext, task: RestoreTask, progress: Json
+) -> AsyncGenerator[Step]:
     batches = Batches(WorkClass.JOBS, None if task.facts["is_at_full_speed"] else context.clients)
-    return (_by_files if task.facts["by_files"] else _by_items)(context, task, progress, batches)
+    copy = _by_files if task.facts["by_files"] else _by_items
+    return copy(source, context, task, progress, batches)
 
 
 async def _by_files(
-    context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
+    source: Opening, context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
 ) -> AsyncGenerator[Step]:
     """Write the share as table files. Each run is a step."""
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]
     run: list[Piece] = []
     async with (
-        context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
+        source as state,
         aclosing(state.pieces(bytes.fromhex(progress["position"]), retried)) as pieces,
     ):
         async for piece in pieces:
@@ -58,14 +82,14 @@ async def _by_files(
 
 
 async def _by_items(
-    context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
+    source: Opening, context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
 ) -> AsyncGenerator[Step]:
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]
     told, batch_size = size, 0
     batch: list[SizedItem] = []
     async with (
-        context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
+        source as state,
         aclosing(state.items(bytes.fromhex(progress["position"]), retried)) as found,
     ):
         async for some in found:

@@ -13,11 +13,8 @@ import asyncio
 import logging
 from collections.abc import Callable
 from functools import partial
-from operator import itemgetter
 from typing import Any
 
-from stator_core.engine.quorum_recovery.catalog import NO_EXPIRY
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     BackupInUseException,
     BackupNotFoundException,
@@ -30,7 +27,7 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
 from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
-from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
 from stator_core.model.tables.encryption import KeyRefused
@@ -45,18 +42,12 @@ from stator_node.features.backups.jobs.facts import (
     CopyJob,
     RestoreFacts,
     RestoreJob,
-    RestoreTaskFacts,
 )
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, in_turn
-from stator_node.features.backups.jobs.restore import restore_task
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources
 from stator_node.features.backups.jobs.restore.sources import Source, Sources, of_backup
 from stator_node.features.backups.jobs.table_backups import TableBackups
-from stator_node.features.backups.jobs.table_loader import Filling
-from stator_node.features.backups.jobs.tasks import Step
-from stator_node.features.backups.jobs.workers import Task
 from stator_node.interfaces import Caller, RestoringCaller
-from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
 
@@ -77,7 +68,7 @@ class Restores:
         # Called just before a table of a pool's restore serves. An error of `PASSING` delays that.
         self.before_serving: Callable[[], None] = lambda: None
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
-        context.jobs.register(RESTORE, self._work, self._reconcile)
+        context.jobs.register(RESTORE, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -229,34 +220,9 @@ class Restores:
         except KeyRefused as error:  # It has failed since the request was checked. The job waits.
             raise ServiceUnavailable(error.reason) from None
 
-    def _reconcile(self, job: RestoreJob, rewind: Rewind) -> None:
-        match self._loader.reconcile(job, rewind):
-            case Filling.ENDED:
-                job.facts["is_filled"] = True
-            case Filling.BEGINS_AGAIN:
-                job.facts["is_filled"], job.facts["shares"] = False, []
-                if "settings" in job.facts:
-                    self._reconcile_settings(job, rewind)
-
-    def _reconcile_settings(self, job: RestoreJob, rewind: Rewind) -> None:
-        """Correct the settings that a pool's restore will give a table, after a quorum recovery.
-
-        The table may have served already, and its settings may have been changed since.
-        """
-        table, source = self._loader.table_of(job), from_json(job.facts["settings"])
-        assert table is not None
-        begun = restore_all.guarded_as(table, source)
-        if (table.policies, table.tags) != (begun.policies, begun.tags) or table.policy_deletions:
-            source = restore_all.with_access_of(source, table)
-        if table.name in rewind.unconfirmed and source.expires_by:
-            rewind.note(table.name, NO_EXPIRY.format(source.expires_by))
-            source = source.changed(time_to_live=None)
-        job.facts["settings"] = to_json(source)
-
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
         shown_until = loop.time() + facts["shown_seconds"]
-        await self._loader.until_described(job)
         if not facts["is_filled"] and job.failure is None:
             try:
                 await self.fill(job, self._table_of(job))
@@ -294,12 +260,11 @@ class Restores:
         reader = await self._reader_of(job)
         async with in_turn(job, self._turns):
             items, size = await reader.base_size(Moment(*facts["moment"]))
-            count = self._loader.divide(job, size=size, items=items)
-            if not facts["shares"]:
-                facts["shares"] = [(0, 0, False, "")] * count
-            shares = range(len(facts["shares"]))
-            by_files = self._context.workers.suit_files(self._loader.table_of(job) or table, size)
-            await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
+            source = {"work": RESTORE.name, "moment": facts["moment"]}
+            remote = reader if facts.get("remote_arn") else None
+            await self._loader.copy(
+                job, table, lambda _: source, size=size, items=items, reader=remote
+            )
 
     async def _reader_of(self, job: CopyJob) -> Reader:
         """Wait until the archive has all of the source, and return a reader of that archive."""
@@ -313,28 +278,6 @@ class Restores:
         elif facts["pin"] is not None:
             await self._context.until_whole(job, facts["pin"])
         return reader
-
-    async def _copy(
-        self, job: CopyJob, table: Table, reader: Reader, share: int, by_files: bool
-    ) -> None:
-        shares = job.facts["shares"]
-        of = share, len(shares)
-        facts = RestoreTaskFacts(
-            work=RESTORE.name,
-            table=to_json(table),
-            moment=job.facts["moment"],
-            share=of,
-            is_at_full_speed=job.facts.get("is_at_full_speed", False),
-            by_files=by_files,
-        )
-        remote = reader if job.facts.get("remote_arn") else None
-        task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
-
-        async def note(step: Step) -> None:
-            shares[share] = itemgetter("items", "size", "is_done", "position")(step.progress)
-            self._context.jobs.save(job)
-
-        await self._context.workers.run(job, task, restore_task.progress_of(*shares[share]), note)
 
 
 def _for_team(facts: RestoreFacts, table: Table) -> Table:

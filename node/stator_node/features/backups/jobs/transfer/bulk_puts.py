@@ -9,7 +9,6 @@ import asyncio
 import logging
 from typing import Final
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.transactions import series
 from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
 from stator_core.features.access.authorization import requester
@@ -53,7 +52,7 @@ class BulkPuts:
         self._sink = sink
         self._marked_at: dict[str, float] = {}  # by job
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(BULK_PUT, self._work, self._reconcile)
+        context.jobs.register(BULK_PUT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -130,16 +129,6 @@ class BulkPuts:
         if (job := self._context.jobs.get(BULK_PUT, arn)) is None:
             raise bulk_operation_not_found(arn)
         return job
-
-    def _reconcile(self, job: BulkPutJob, rewind: Rewind) -> None:
-        """End a bulk put whose writes or progress a quorum recovery may have lost.
-
-        Going on would overwrite what clients have written since, or skip lost records.
-        """
-        name = _details(job)["TableName"]
-        if name in rewind.lost_writes or (rewind.includes_records and "outcome" not in job.facts):
-            self._context.jobs.end_rewound(job, "check the table, and put what it lacks")
-            rewind.note(name, "its bulk put is stopped, and may have written any of its records")
 
     async def _work(self, job: BulkPutJob) -> None:
         if "outcome" not in job.facts and job.failure is None:

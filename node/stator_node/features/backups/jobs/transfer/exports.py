@@ -10,7 +10,6 @@ import asyncio
 from functools import partial
 from typing import Final
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import ExportConflictException, ExportNotFoundException
 from stator_core.features.access.authorization import requester
@@ -47,7 +46,7 @@ class Exports:
     def __init__(self, context: BackupContext) -> None:
         self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(EXPORT, self._work, self._reconcile)
+        context.jobs.register(EXPORT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -107,15 +106,6 @@ class Exports:
     async def _list(self, body: Members, caller: Caller) -> Members:
         exports = map(described, self._context.jobs.of(EXPORT))
         return lookups.list_exports(body, exports, self._context.catalog.tables, caller.account)
-
-    def _reconcile(self, job: ExportJob, rewind: Rewind) -> None:
-        """End an export whose outcome a quorum recovery may have lost.
-
-        Going on could overwrite the files of an export that has ended, and then fail.
-        """
-        if rewind.includes_records and "outcome" not in job.facts:
-            advice = "export again, unless its manifest-summary.json is in the bucket"
-            self._context.jobs.end_rewound(job, advice)
 
     async def _work(self, job: ExportJob) -> None:
         if "outcome" not in job.facts and job.failure is None:

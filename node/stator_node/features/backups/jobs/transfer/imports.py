@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from typing import Final
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import ImportNotFoundException, ResourceInUseException
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.transfers import import_table, lookups
@@ -21,7 +20,6 @@ from stator_node import machine
 from stator_node.features.backups.jobs.context import BackupContext, Operation
 from stator_node.features.backups.jobs.facts import IMPORT, ImportFacts, ImportJob
 from stator_node.features.backups.jobs.jobs import in_turn
-from stator_node.features.backups.jobs.table_loader import Filling
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.backups.jobs.transfer.import_run import (
     ImportRun,
@@ -43,7 +41,7 @@ class Imports:
     def __init__(self, context: BackupContext) -> None:
         self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(IMPORT, self._work, self._reconcile)
+        context.jobs.register(IMPORT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -102,22 +100,8 @@ class Imports:
         except ResourceInUseException as error:  # The name was taken after a crash.
             raise TransferFailed("TableAlreadyExists", str(error)) from None
 
-    def _reconcile(self, job: ImportJob, rewind: Rewind) -> None:
-        facts = job.facts
-        match self._context.loader.reconcile(job, rewind):
-            case Filling.ENDED if "outcome" not in facts:
-                facts["outcome"] = WRONG_ROWS if any(it.errors for it in Progress.of(job)) else {}
-                name = facts["shown"][TABLE]["TableName"]
-                rewind.note(
-                    name, "its import has ended, but its counts of rows and errors are lost"
-                )
-            case Filling.BEGINS_AGAIN:
-                facts.pop("outcome", None)
-                facts["shares"] = []
-
     async def _work(self, job: ImportJob) -> None:
         loader = self._context.loader
-        await loader.until_described(job)
         if "outcome" not in job.facts and job.failure is None:
             try:
                 table = loader.table_of(job) or self._begin(job)

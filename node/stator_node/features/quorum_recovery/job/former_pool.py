@@ -1,0 +1,102 @@
+"""The control store of a lost pool, read from its survivors, and what its successor takes of it.
+
+It takes what a pool's restore takes from the archive. The records are read by a control role that
+never starts, so no feature has to know where they come from.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import aclosing
+from dataclasses import replace
+
+from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
+from stator_core.features.quorum_recovery import sources
+from stator_core.features.quorum_recovery.survey import Survey
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.tables.table import Table
+from stator_node.features.backups.archive.writing.pool_records import ControlRecords
+from stator_node.features.backups.jobs.restore import pool_settings
+from stator_node.features.quorum_recovery.job.reading import Survivors
+from stator_node.features.quorum_recovery.reach import Reach
+from stator_node.interfaces import Operation
+from stator_node.memory import MemoryItemStore
+from stator_node.roles.archived_records import ByName
+from stator_node.roles.control import ControlRole
+
+DAMAGED = (
+    "a record of the control store is damaged on every survivor, and it may be a policy. Cancel, "
+    "and restore the pool from the archive, or recover with --accept-empty and check all policies"
+)
+
+
+async def read_store(
+    reach: Reach, surveys: Sequence[Survey], role: ControlRole, *, accepts_damage: bool
+) -> MemoryItemStore:
+    """Raises ServiceUnavailable, NotRestorable and PoolKeyRefused."""
+    start, end = records.bounds(Section.ACCOUNT)[0].hex(), records.bounds(Section.RECORDS)[1].hex()
+    held = sources.by_identifier(surveys)[SYSTEM_IDENTIFIER]
+    found = [
+        replace(source, start=max(start, source.start), end=min(end, source.end))
+        for source in sources.sources_of(SYSTEM_IDENTIFIER, held)
+        if source.start < end
+    ]
+    survivors, loaded = Survivors(reach, found, ()), list[Operation]()
+    async with aclosing(survivors.items(b"", lambda read: read())) as batches:
+        async for batch in batches:
+            for key, record, _ in batch:
+                name = records.name_of(key)
+                is_sealed = records.section_of(name) is Section.ACCOUNT
+                loaded.append(
+                    ("meta", name, role.pool_key.open(name, record) if is_sealed else record)
+                )
+    is_lacking = not all(source.newest for source in found)
+    if is_lacking or (
+        not accepts_damage and not all(was_read for *_, was_read in survivors.damage)
+    ):
+        raise NotRestorable(DAMAGED)
+    store = MemoryItemStore()
+    store.write(loaded, sync=False)
+    return store
+
+
+class FormerRecords:
+    """Its methods are safe to repeat, and raise StorageFailed."""
+
+    def __init__(self, role: ControlRole, store: MemoryItemStore) -> None:
+        """Raises NotRestorable if this pool cannot take them."""
+        assert role.over_records is not None
+        former, settings = role.over_records(store), role.settings
+        self.store = store
+        self._kinds, self._inherits = role.archived, role.inherits
+        offered = {name: kind.offer() for name, kind in former.archived.items()}
+        self._records: dict[str, ByName] = {name: its for name, its in offered.items() if its}
+        region = settings.regions.own if settings.regions else None
+        own = ControlRecords(role.archived, role.pool_key, settings.account, settings.label, region)
+        tables = former.catalog.tables.values()
+        self.notes = pool_settings.follow_streams(self._records, tables, own)
+
+    def check(self) -> None:
+        """Raise NotRestorable if this pool has records that are in the way."""
+        for name, kind in self._kinds.items():
+            if why := kind.obstacle(self._records.get(name, {})):
+                raise NotRestorable(why)
+
+    def restore(self) -> None:
+        """Restore the records that must be there before any table is."""
+        for name, its in self._records.items():
+            if not self._kinds[name].adopts_tables:
+                self._kinds[name].restore(its)
+        for inherit in self._inherits:
+            inherit(self.store)
+
+    async def adopt(self, tables: Collection[Table]) -> None:
+        """Restore the records that are named by these tables."""
+        names = {table.name for table in tables}
+        for name, its in self._records.items():
+            if self._kinds[name].adopts_tables:
+                self._kinds[name].restore({key: each for key, each in its.items() if key in names})
+        for kind in self._kinds.values():
+            if kind.finish is not None:
+                await kind.finish()
