@@ -101,7 +101,7 @@ def replica_missing(table: Table, region: str, *, has_namesake: bool) -> Problem
     assert table.replication is not None
     said, give_up = f"{region} has lost this replica", give_up_command(table.name, region)
     if has_namesake:
-        said += ". It has a plain table of this name, whose writes reach no other Region"
+        said += ". It has another table of this name, which is not replicated with this one"
     if table.strong:
         return Problem(
             REPLICA_MISSING,
@@ -109,11 +109,10 @@ def replica_missing(table: Table, region: str, *, has_namesake: bool) -> Problem
             f"run {give_up} in the Region that is to keep it",
         )
     refill = refill_command(table.name, region, table.replication.region)
-    first = "save what you need of that table, delete it, and " if has_namesake else ""
-    return Problem(
-        REPLICA_MISSING,
-        f"{said}. To fill a new replica, {first}run {refill}. To do without, run {give_up}",
-    )
+    how = "To fill a new replica, run"
+    if has_namesake:
+        how = "Compare the copies. To replace that one, delete it, and run"
+    return Problem(REPLICA_MISSING, f"{said}. {how} {refill}. To do without, run {give_up}")
 
 
 def not_replicated(region: str) -> Problem:
