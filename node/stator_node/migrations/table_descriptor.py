@@ -113,6 +113,8 @@ def _fields_in_history(history: list[tuple[str, float]]) -> Json:
             case ["InsightsUpdated", identifier, mode]:
                 update = {"identifier": int(identifier), "mode": mode, "at": at}
                 fields["insight_updates"].append(update)
+            case ["Unconfirmed", *_]:  # It held writes until the other Regions had answered.
+                pass
             case [setting]:
                 fields["limited_changes"].append({"setting": setting, "at": at})
             case [kind, *regions]:

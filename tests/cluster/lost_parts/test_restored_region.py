@@ -89,15 +89,12 @@ def test_the_tables_come_back_and_both_sides_say_that_they_are_apart(start_stato
     assert new.ask("ListTables")["TableNames"] == ["Eventual", "Strong", "audit"]
     for name in ("Eventual", "Strong"):
         assert new.ask("Scan", TableName=name)["Items"] == [ITEM]
-        put = new.call("PutItem", {"TableName": name, "Item": ITEM}, **signed_for(LOST))
-        assert b"was recovered or restored" in put.text
         new.until("NotReplicated", "StatorDescribeReplication", TableName=name)
     for name in TABLES:
         second.until("ReplicaMissing", "StatorDescribeReplication", TableName=name)
         second.ask("PutItem", TableName=name, Item=ITEM)
 
-    second.ask("StatorUpdateReplication", Action="GIVE_UP", RegionName=LOST, TableName="Eventual")
-    new.until("{}", "PutItem", TableName="Eventual", Item=ITEM)
-    new.server.stop()
-    alone = start_stator(f"--region={LOST}", *flags, data=tmp_path / "new")
-    Region(alone, LOST).ask("PutItem", TableName="Strong", Item=ITEM)
+    new.ask("DeleteTable", TableName="Eventual")
+    new.until("ResourceNotFound", "DescribeTable", TableName="Eventual")
+    second.ask("UpdateTable", TableName="Eventual", ReplicaUpdates=added(LOST))
+    new.until("kept", "Scan", TableName="Eventual")

@@ -71,6 +71,14 @@ def test_each_disguise_of_0_5_0_becomes_a_field():
     assert stored == untouched
 
 
+def test_a_table_that_waited_for_its_regions_waits_no_more():
+    stored = written_by("0.5.0")
+    history = orjson.dumps([["Unconfirmed west", 5.0], ["Parted west", 7.0]]).decode()
+    stored["tags"] = [["aws:history", history]]
+
+    assert from_json(stored).marks == {"Parted": Mark("west", 7.0)}
+
+
 def test_the_tag_of_dated_shards_holds_only_for_the_stream_that_it_names():
     table = from_json(written_by("0.5.0") | {"latest_stream_label": "later"})
 

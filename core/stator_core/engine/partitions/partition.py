@@ -32,7 +32,7 @@ from stator_core.model.formats.entry_format import StoredFamily, StoredWrite
 from stator_core.model.formats.transaction_format import TOMBSTONE
 from stator_core.model.keys import keys
 from stator_core.model.replicas.versions import following, tombstone_writes, version_of
-from stator_core.model.tables.replication import region_number, unconfirmed
+from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.storage_quota import quota_message
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
@@ -168,9 +168,6 @@ def evaluate_write(
     before: Item | None = None
     before_size = 0
     before_payload = after_payload = b""
-    is_limited = table.limits_writes and not view.is_promised
-    if is_limited and table.awaits_regions:
-        raise unconfirmed(table.name)
     stored = None if is_blind else view.item(key)
     if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)
@@ -188,7 +185,7 @@ def evaluate_write(
         after_payload, unchanged = orjson.dumps(after), False
         if table.vector_indexes:
             evaluated.size = size_in_units(table, after)
-        if is_limited:
+        if table.is_over_quota and not view.is_promised:
             _check_quota(table, before, after, evaluated.size - before_size)
         value = item_format.encode(key, after_payload, evaluated.size, stamp, region)
     size = before_size if before_size > evaluated.size else evaluated.size

@@ -95,8 +95,6 @@ def try_actions(
                 raise write_view.throttled
             evaluation = _evaluated(action, view, write_view.stamp(), bill)
         except DynamoDBError as error:
-            if action.table.awaits_regions:
-                raise  # DynamoDB has no such cancellation reason, and clients retry a 503.
             trial.reasons.append(reason_of(error))
             evaluation = None
         if write_view.is_step_full() and attempt.lock_seconds <= DIVIDED_LOCK_SECONDS:

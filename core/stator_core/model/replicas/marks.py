@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.model.tables.replication import PARTED_ALONE, UNCONFIRMED, Mark, MarkKind
+from stator_core.model.tables.replication import PARTED_ALONE, Mark, MarkKind
 from stator_core.model.tables.table import Table
 
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
@@ -14,7 +14,6 @@ SEPARATED: Final = "Separated"  # These Regions have given up all others, and go
 FORGOTTEN: Final = "Forgotten"  # The tables of these Regions do not remember being its replicas.
 PARTED: Final = "Parted"  # It has left an agreement; see `memberships.py`.
 RESTORED: Final = "Restored"  # A pool's restore has made it from a replica of this Region.
-AUDIT_KEY_NAMES: Final = ("tableName", "moment")  # Only gateways know that table's name.
 
 
 def marked(table: Table, kind: MarkKind, mark: Mark | None) -> Table:
@@ -33,14 +32,3 @@ def may_be_outdated(table: Table) -> bool:
     """Return whether other replicas of this table, or of its source, may have gone on."""
     is_copy = RESTORED in table.marks or table.replaces is not None
     return table.parted != PARTED_ALONE and (bool(table.parted) or is_copy)
-
-
-def as_unconfirmed(table: Table, region: str | None, now: float) -> Table:
-    """Mark a table that may have forgotten its replicas, if its pool is a Region.
-
-    The audit's table is left out, because the request that releases a table is recorded there
-    first. Records are only added, so a later repair round loses none.
-    """
-    if region is None or table.key_names == AUDIT_KEY_NAMES:
-        return marked(table, UNCONFIRMED, None)
-    return marked(table, UNCONFIRMED, Mark(region, now))

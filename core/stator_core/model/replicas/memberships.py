@@ -1,8 +1,8 @@
 """Orders the agreements that one table has been a member of, one after the other.
 
-A table that is not in an agreement may have left it, or may have forgotten it in a recovery. The
-mark PARTED tells which. Its time grows whenever the table leaves an agreement, and is at least the
-time at which it was added to that one. So no wrong clock makes a table return to one that it left.
+A table that is not in an agreement may have left it, or may have been put back from an earlier
+copy. The mark PARTED tells which. Its time grows whenever the table leaves an agreement, and is at
+least the time at which it was added to that one. So a wrong clock does not confuse the two.
 """
 
 from __future__ import annotations

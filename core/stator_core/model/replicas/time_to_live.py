@@ -27,7 +27,7 @@ History = tuple[tuple[int, str], ...]
 
 def may_expire(table: Table) -> bool:
     """Return whether time to live is on and, in a replica, is what the Regions have agreed on."""
-    if table.expires_by is None or table.awaits_regions:
+    if table.expires_by is None:
         return False
     agreement = Agreement.of(table)
     return agreement is None or (

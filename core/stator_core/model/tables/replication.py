@@ -7,15 +7,13 @@ from __future__ import annotations
 
 import zlib
 from dataclasses import dataclass, field
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
-from stator_core.errors import ServiceUnavailable
 from stator_core.records import Record
 
 STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in refusals
 NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 NO_TIME_TO_LIVE = f"Time To Live is not supported for {STRONG_TABLES}."
-UNCONFIRMED: Final = "Unconfirmed"  # a kind of mark: the other Regions have yet to be asked
 PARTED_ALONE = "Alone"  # one of `Table.parted`: it has, or has outlived, other replicas
 PARTED_BY_LEAVING = "Left"  # one of `Table.parted`: the other replicas have gone on without it
 
@@ -28,7 +26,6 @@ MarkKind = Literal[
     "Forgotten",
     "Parted",
     "Restored",
-    "Unconfirmed",
 ]
 
 
@@ -38,13 +35,6 @@ class Mark(Record):
 
     regions: str
     since: float
-
-
-def unconfirmed(name: str) -> ServiceUnavailable:
-    return ServiceUnavailable(
-        f"Table {name} was recovered or restored, and may belong to a global table. It waits until "
-        "the other Regions have been asked: see `stator regions status`"
-    )
 
 
 @dataclass(frozen=True, slots=True)

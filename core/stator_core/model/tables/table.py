@@ -17,7 +17,7 @@ from stator_core.json_types import Json
 from stator_core.model.tables.deletion import Deletion, Undeletion
 from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX
 from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
-from stator_core.model.tables.replication import UNCONFIRMED, Mark, MarkKind, Replication, Strong
+from stator_core.model.tables.replication import Mark, MarkKind, Replication, Strong
 from stator_core.records import Record
 
 KeyType = Literal["S", "N", "B"]
@@ -303,11 +303,8 @@ class Table(Record):
     # Only a record in its feed follows from a write, and that needs none of the item's attributes.
     has_only_feed: bool = field(init=False, compare=False, repr=False)
     is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
-    # It is no replica, but may have forgotten that it is one. So it takes no writes.
-    awaits_regions: bool = field(init=False, compare=False, repr=False)
     is_over_quota: bool = field(init=False, compare=False, repr=False)  # `storage_quota.py`
     is_guarded: bool = field(init=False, compare=False, repr=False)  # `guard.py`
-    limits_writes: bool = field(init=False, compare=False, repr=False)  # by Regions or a quota
     strong: Strong | None = field(init=False, compare=False, repr=False)
     # Empty until `keys/keys.py` first needs the layouts, and then those. Most copies never do.
     key_layouts: list[Any] = field(init=False, compare=False, repr=False, default_factory=list)
@@ -344,18 +341,15 @@ class Table(Record):
         set_derived(self, "records_all", has_own or is_archived or self.has_gap_shards)
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
-        waits = UNCONFIRMED in self.marks and self.is_served and self.replication is None
-        set_derived(self, "awaits_regions", waits)
         is_over = self.is_served and self.has_quota_mark
         set_derived(self, "is_over_quota", is_over)
         set_derived(self, "is_guarded", self.has_guard or self.name.endswith(DEAD_LETTERS_SUFFIX))
-        set_derived(self, "limits_writes", limits := waits or is_over)
         set_derived(
-            self, "is_plain", plain and not (self.records_all or self.replication or limits)
+            self, "is_plain", plain and not (self.records_all or self.replication or is_over)
         )
         set_derived(self, "strong", self.replication.strong if self.replication else None)
         needs_more = self.indexes or self.expires_by is not None or self.strong is not None
-        set_derived(self, "has_only_feed", not (self.is_plain or needs_more or limits))
+        set_derived(self, "has_only_feed", not (self.is_plain or needs_more or is_over))
 
     @property
     def is_witness(self) -> bool:

@@ -7,14 +7,11 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import orjson
 
 from stator_core.errors import ServiceUnavailable
-from stator_core.model.replicas.marks import marked
-from stator_core.model.tables.replication import UNCONFIRMED
 from stator_node.features.global_tables.internal_operations import RECEIVE
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks
@@ -81,8 +78,6 @@ class GlobalTables(Feature):
             from stator_node.features.global_tables import wiring
 
             wiring.control_without_regions(role)
-        if regions is None:
-            role.at_start(partial(_stop_awaiting_regions, role))
 
         async def answer(message: dict[str, Any], sender: str) -> bytes:
             if own is None:
@@ -113,15 +108,6 @@ class GlobalTables(Feature):
 
             carrier = wiring.region_calls(role, role.regions).carry
             role.add_metrics(node_requests.ReplicationRequests(role.node, carrier).families)
-
-
-async def _stop_awaiting_regions(role: ControlRole) -> None:
-    """Remove the tables' UNCONFIRMED marks, because a server without Regions has none to ask.
-
-    Raises StorageFailed.
-    """
-    for table in [each for each in role.catalog.tables.values() if each.marks.get(UNCONFIRMED)]:
-        role.life.save(marked(table, UNCONFIRMED, None))
 
 
 def _wrong_name(role: ControlRole) -> str | None:

@@ -47,7 +47,6 @@ class ReplicationRequests:
         means = CopyMeans(host.snapshot_resources.walker, Clients(host.meters.consumed))
         self._replicator = Replicator(carrier, self._cluster.arrivals.deliver, means, host.clock)
         node.expiries.confirmed_at = self._replicator.confirmed_at
-        node.items.has_regions = True
         self.families = self._replicator.families
         requests, codes = node.requests, (OperationCode.REPLICATE,)
         node.items.register(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))

@@ -75,7 +75,6 @@ def _service(
     made = service.GlobalTables(context)
     role.operations |= made.operations()
     role.ask_region, made.listeners = made.ask, role.listeners
-    role.reconcilers["regions"] = made.reconcile
     role.run(made.run)
     role.add_metrics(made.families)
     role.sources.add_samples(made.samples)

@@ -8,5 +8,5 @@ def test_a_marked_table_takes_no_write_by_a_fast_path():
     deleted = from_json(to_json(kept().changed(has_quota_mark=True)))
     table = deleted.changed(status="ACTIVE")
 
-    assert (deleted.limits_writes, table.limits_writes) == (False, True)
+    assert (deleted.is_over_quota, table.is_over_quota) == (False, True)
     assert (table.is_plain, table.has_only_feed) == (False, False)

@@ -19,8 +19,6 @@ from stator_core.errors import (
 )
 from stator_core.model.formats import change_format
 from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, lock_write
-from stator_core.model.replicas.marks import marked
-from stator_core.model.tables.replication import UNCONFIRMED, Mark
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.transactions import participant
@@ -91,25 +89,6 @@ async def test_so_does_a_strong_read_of_a_local_index(cluster):
 
     asked = READS["Query"] | {"TableName": "Music", "IndexName": "by-b"}
     assert (await cluster.execute("Query", **asked))["Items"] == [item(b=1)]
-
-
-@on_two_tables
-async def test_a_lock_stays_while_its_table_may_have_forgotten_its_replicas(cluster):
-    """Its item would get today's time, and so replace later writes in every Region."""
-    await cluster.stop_before(OperationCode.FINISH, cluster.write(*BOTH))
-    for pod in cluster.pods:
-        pod.node.items.has_regions = True
-    table = cluster.catalog.tables[AWAY]
-    cluster.catalog.save(marked(table, UNCONFIRMED, Mark("", 1.0)))
-    await cluster.until(lambda: cluster.view.tables[AWAY].awaits_regions)
-
-    cluster.go_on()
-    await asyncio.sleep(2)
-    assert cluster.records(LOCK)
-
-    cluster.catalog.save(table)
-    await cluster.until(lambda: not cluster.view.tables[AWAY].awaits_regions)
-    assert await cluster.counts() == (1, 1)
 
 
 @on_two_tables

@@ -17,7 +17,7 @@ from stator_core.model.replicas.marks import INCOMPLETE, RESTORED, marked, may_b
 from stator_core.model.replicas.time_to_live import without_outdated
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import stream_label
-from stator_core.model.tables.replication import UNCONFIRMED, Mark
+from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
 
@@ -94,8 +94,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     identifiers[source.identifier] = filled.identifier
     agreement = Agreement.of(source)
     expires_by = (without_outdated(source, agreement, now) if agreement else source).expires_by
-    for kind in (INCOMPLETE, UNCONFIRMED):
-        filled = marked(filled, kind, source.marks.get(kind))
+    filled = marked(filled, INCOMPLETE, source.marks.get(INCOMPLETE))
     if source.replication or may_be_outdated(source):
         filled = marked(filled, RESTORED, Mark(region_of(source.arn), now))
     return filled.changed(

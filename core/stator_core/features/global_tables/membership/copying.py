@@ -20,7 +20,7 @@ A file knows no versions and replaces whatever is there. The promise holds all t
   by expiry filled, from the items. The replica serves when that is done.
 
 What would break it: taking a change before the copy's end, dropping one that was held back without
-a new round, leaving tombstones out, or going on after the source has lost items (`rewinding.py`).
+a new round, leaving tombstones out, or a source that goes back in time.
 The replica's stream has no record of a copied item.
 """
 

@@ -17,7 +17,6 @@ from stator_core.features.global_tables.membership import (
     deletion,
     incomplete,
     repair_rounds,
-    rewinding,
 )
 from stator_core.model.replicas import settings, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -115,7 +114,6 @@ def described(
     """
     me, before = agreement.me, Agreement.of(table)
     was = before.me.state if before else State.INVITED
-    rewinding.end_copies(agreement, now)
     table = incomplete.noted(copying.described(table, agreement), agreement, was, now)
     if before:
         deletion.note_departures(before, agreement, now)
@@ -128,7 +126,7 @@ def described(
     if me.is_made and was < State.FILLED and me.state == State.FILLED:
         table = announced(table)
     peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
-    due = rewinding.rewound_since(before, agreement) if before else set()
+    due: set[str] = set()
     if me.state > was and me.state >= State.LEAVING:
         due |= {each.region for each in peers}
     elif was is State.FILLING and me.state is State.FILLED:

@@ -50,11 +50,6 @@ def is_too_old(before: Agreement, merged: Agreement) -> bool:
     return _compared(before, before.me) < _compared_by_all(merged) - TOMBSTONE_MILLISECONDS
 
 
-def has_outlived_tombstones(agreement: Agreement) -> bool:
-    """Return whether the others have forgotten deletions made since this replica was added."""
-    return agreement.me.added < _compared_by_all(agreement) - TOMBSTONE_MILLISECONDS
-
-
 def _compared_by_all(agreement: Agreement) -> int:
     return min(_compared(agreement, each) for each in (agreement.me, *agreement.others()))
 

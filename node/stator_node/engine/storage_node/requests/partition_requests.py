@@ -44,7 +44,6 @@ from stator_core.errors import (
 )
 from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.item_format import Damaged
-from stator_core.model.tables.replication import unconfirmed
 from stator_core.model.tables.table import Table
 from stator_core.raft.raft import Raft
 from stator_node.engine.cluster_client.histories import request_history
@@ -160,7 +159,6 @@ class PartitionRequests:
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
-        self.has_regions = False
         self.disk_reads = disk_reads_of(host.store)
         self.read_positions = ReadPositions(host.store)
         self._registered: list[RequestKinds] = []
@@ -255,9 +253,6 @@ class PartitionRequests:
         if hosted.state.frozen_for is not None:
             # The left neighbour may have taken over the range already, and accepted writes.
             request.answer(Status.UNAVAILABLE, b"")
-            return
-        if self.has_regions and _awaits_regions(hosted.state, request.operation):
-            request.answer(Status.UNAVAILABLE, refusal(unconfirmed(table.name)))
             return
         if request.operation in self._reads:
             if table.strong and not asked and request.operation in self._of_items:
@@ -480,20 +475,6 @@ class PartitionRequests:
         for kinds in self._registered:
             operations.update(kinds.of(hosted, executor, guard))
         return hosted, operations, guard, executor
-
-
-def _awaits_regions(state: PartitionState, operation: int) -> bool:
-    """Return whether a write or strong read must wait, because this may be a global table.
-
-    So must the end of a lock. Only a replica gives an item its transaction's commit time, and with
-    the present time it would replace the later writes that other Regions have.
-    """
-    if state.table.replication or not state.table.awaits_regions:
-        return False
-    if _is_of_no_table(state):
-        return False
-    is_of_items = not state.is_of_index and operation != OperationCode.READ_CHANGES
-    return is_of_items and (operation in OF_CLIENTS or operation == OperationCode.FINISH)
 
 
 def _is_of_no_table(state: PartitionState) -> bool:

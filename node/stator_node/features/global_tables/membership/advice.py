@@ -16,7 +16,6 @@ from stator_core.model.replicas.marks import (
     ONLY_FULL_COPY,
     SEPARATED,
 )
-from stator_core.model.tables.replication import UNCONFIRMED
 from stator_core.model.tables.table import Table
 from stator_core.times import time_text
 from stator_node.features.global_tables.membership.context import Problem
@@ -74,25 +73,13 @@ def separated(table: Table) -> Problem | None:
             f"{mark.regions} has given up all Regions that it knew of. Its table is now a plain one"
         )
     if mark := table.marks.get(FORGOTTEN):
-        said.append(
-            f"The table in {mark.regions} does not remember being a replica, as after a quorum "
-            "recovery"
-        )
+        said.append(f"The table in {mark.regions} does not remember being a replica")
     if not said:
         return None
     return Problem(
         "RegionSeparated",
         f"{'. '.join(said)}. No writes are replicated to or from it. {_CHOOSE}. If it needs no "
         f"replica, run `stator regions dismiss-loss --table {table.name}`",
-    )
-
-
-def rejoined(region: str) -> Problem:
-    return Problem(
-        "Rejoined",
-        f"This table had gone back to a time before it was replicated with {region}, and has "
-        "joined again. Items that were deleted while it was a plain table may have come back, so "
-        "repeat those deletions",
     )
 
 
@@ -121,17 +108,6 @@ def not_replicated(region: str) -> Problem:
         f"{region} has a global table of this name, whose replica here is lost. No writes are "
         f"replicated to or from this table. Send its clients to {region}, where "
         "`stator regions status` says how to go on",
-    )
-
-
-def unconfirmed(silent: str | None) -> Problem:
-    said = "It was recovered or restored, and may belong to a global table. It takes no writes"
-    if silent is None:
-        return Problem(UNCONFIRMED, f"{said} for some seconds, in which other Regions can claim it")
-    return Problem(
-        UNCONFIRMED,
-        f"{said} until {silent} answers that it has no replica of it. If that Region is lost, or "
-        f"never had the table, run `stator regions give-up {silent} --table TABLE`",
     )
 
 

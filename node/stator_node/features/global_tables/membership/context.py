@@ -18,7 +18,7 @@ from stator_core.json_types import Members
 from stator_core.model.replicas import memberships
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import FORGOTTEN, INCOMPLETE, SEPARATED
-from stator_core.model.tables.replication import Peer, unconfirmed
+from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node import machine
@@ -147,12 +147,7 @@ class RegionsContext:
                 yield self.tables[name], agreement
 
     def agreement(self, table: Table) -> Agreement:
-        """Return the table's agreement, or a new one for a plain table.
-
-        Raises ServiceUnavailable if the table may have forgotten an agreement.
-        """
-        if table.awaits_regions:
-            raise unconfirmed(table.name)
+        """Return the table's agreement, or a new one for a plain table."""
         return Agreement.of(table) or membership.founded(
             table, new_key(), self.region, self.endpoints.get(self.region, ""), self.clock.now()
         )

@@ -18,7 +18,6 @@ from stator_core.features.global_tables.membership import (
     incomplete,
     membership,
     repair_rounds,
-    rewinding,
 )
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.features.operator_api.specs.table_steps import Step
@@ -99,8 +98,6 @@ class Controller:
                 context.wake()
             self._end_copy(agreement, member, peer, state)
             self._note_drained(agreement, member, state)
-            if link.knows(digest):
-                rewinding.set_unconfirmed(agreement, context.clock.now(), is_so=False)
             if link.answers.get(digest) is Answer.HAS_FILLED_US:
                 received.append(member.key)
             if state.is_filled and link.knows(digest):
@@ -193,7 +190,7 @@ class Controller:
         return repair_rounds.begun(peer, now)
 
     def _follow_settings(self, table: Table, agreement: Agreement) -> None:
-        is_active = agreement.me.state is State.ACTIVE and not rewinding.is_unconfirmed(agreement)
+        is_active = agreement.me.state is State.ACTIVE
         if not is_active or table.is_witness or table.table_id in self._stepping:
             return
         try:

@@ -26,14 +26,14 @@ from stator_core.features.global_tables.membership import (
     strong,
 )
 from stator_core.json_types import Members
-from stator_core.model.replicas import settings
+from stator_core.model.replicas import memberships, settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import FORGOTTEN, SEPARATED
 from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.replication import MarkKind
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.membership import advice, joining, rejoining, strong_tables
+from stator_node.features.global_tables.membership import advice, joining, strong_tables
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Answer,
@@ -175,21 +175,45 @@ class Exchange:
                     return {"end": "later", "why": problem.message, "reason": problem.reason}
             except DynamoDBError as error:
                 return {"end": "refused" if error.http_status < 500 else "later", "why": str(error)}
-        table = self._context.tables.get(name)
-        if table and table.status != "DELETING" and not self._context.replica(name, word["to"]):
-            if why := rejoining.receive(self._context, region, table, word):
-                return {"end": "later", "why": why}
         if found := self._context.replica(name, word["to"]):
             if "facts" not in word and found[1].get(f"member:{word['from']}") is None:
                 return {"end": "later", "why": "It does not know this replica yet"}
             self._take(region, *found, word)
         if found := self._context.replica(name, word["to"]):
             return self._message(*found, found[1].member(word["from"]))
-        table = self._context.tables.get(name)
-        if table is None or table.table_id != word["table_id"]:
-            was_deleted = _was_deleted(self._context, word["table_id"])
-            return {"end": "absent", "deleted": was_deleted, "namesake": table is not None}
-        return {"end": "deleting" if table.status == "DELETING" else "parted", "why": table.parted}
+        return self._end(region, self._context.tables.get(name), word)
+
+    def _end(self, region: str, table: Table | None, word: Members) -> Members:
+        """Answer a message for a member that this Region does not have."""
+        was_deleted = _was_deleted(self._context, word["table_id"])
+        absent = {"end": "absent", "deleted": was_deleted, "namesake": table is not None}
+        if table is None:
+            return absent
+        is_another = table.table_id != word["table_id"]
+        if table.status == "DELETING":
+            return absent if is_another else {"end": "deleting", "why": table.parted}
+        # A table that was put back from a copy counts as another, if the sender's facts say so.
+        may_be_put_back = not is_another and memberships.has_forgotten(table, word["added"])
+        if may_be_put_back and "facts" not in word:
+            return {"end": "later", "why": "It does not know this global table yet"}
+        if (is_another or may_be_put_back) and "facts" in word and self._is_expected(region, word):
+            if table.replication is None and not was_deleted:
+                self._context.note_while_repeated(table, advice.not_replicated(region))
+            return absent
+        return absent if is_another else {"end": "parted", "why": table.parted}
+
+    def _is_expected(self, region: str, word: Members) -> bool:
+        """Return whether the sender counts on a member here, of a table that has been in use.
+
+        A strong table without an ACTIVE member has taken no write, so its beginning just fails.
+        """
+        agreement = Agreement(word["to"], {})
+        agreement.merge(word["facts"])
+        me, sender = agreement.me, agreement.member(word["from"])
+        if (me.region, sender.region) != (self._context.region, region):
+            raise ValueError("it speaks for another Region")
+        is_used = any(each.state >= State.ACTIVE for each in agreement.everyone())
+        return is_used and State.INVITED < me.state < State.GONE
 
     def _answered(self, region: str, name: str, sent: Members, word: Members) -> None:
         found = self._context.replica(name, sent["from"])

@@ -12,14 +12,12 @@ from functools import partial
 
 import orjson
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.json_types import Members
 from stator_core.model.samples import Sample, series, value
 from stator_core.requests.tables import update_table
 from stator_node import periodic
-from stator_node.features.global_tables.membership import rejoining
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
@@ -34,7 +32,6 @@ from stator_node.features.global_tables.membership.replica_changes import Replic
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
-from stator_node.features.global_tables.membership.unconfirmed import UnconfirmedTables
 from stator_node.interfaces import ApiOperation, Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
 
@@ -52,22 +49,12 @@ class GlobalTables:
         self._controller = Controller(context, self._tasks)
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
-        self._unconfirmed = UnconfirmedTables(context, self._tasks)
-        own = StatorOperations(
-            context, self._specs, self._changes, self._strong, self._controller, self._unconfirmed
-        )
+        own = StatorOperations(context, self._specs, self._changes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
         self._reported_minute = 0
         context.life.amend, context.life.follower = self._changes.amended, context.caller
-
-    def reconcile(self, rewind: Rewind) -> None:
-        """Correct the replicas after a quorum recovery.
-
-        This is one of `ControlRole.reconcilers`.
-        """
-        rejoining.reconcile(self._context, rewind)
 
     def change_by(self, operations: Mapping[str, ApiOperation]) -> None:
         """Change tables through these operations from now on, and not `TableLifecycle`'s."""
@@ -114,7 +101,6 @@ class GlobalTables:
         while True:
             with suppress(DynamoDBError), answering():
                 self._keep_contacts()
-                self._unconfirmed.look()
                 self._strong.look()
                 await self._controller.look()
             is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS

@@ -48,7 +48,6 @@ from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
-from stator_node.features.global_tables.membership.unconfirmed import UnconfirmedTables
 from stator_node.features.global_tables.replication.progress import EXPIRY_WAITS
 
 SHAPE = Structure(
@@ -82,9 +81,7 @@ class StatorOperations:
         replicas: ReplicaChanges,
         changes: StrongChanges,
         controller: Controller,
-        unconfirmed: UnconfirmedTables,
     ) -> None:
-        self._unconfirmed = unconfirmed
         self._replicas = replicas
         self._strong = changes
         self._context = context
@@ -129,8 +126,6 @@ class StatorOperations:
         if stays and agreement and _needs_acceptance(agreement, given_up, accepted):
             refusal = advice.loss(name, context.region, "set acceptLoss next to each givenUp")
             given_up = ()
-        for region in given_up:
-            self._unconfirmed.give_up(region, name)
         others = [each for each in desired if joins and each != context.region]
         self._specs.put(table, others, body.get("MergeTableIds", ()), refusal)
         if agreement:
@@ -202,8 +197,6 @@ class StatorOperations:
             else:
                 continue
             changed.append(context.save(table, agreement).name)
-        if action == "GIVE_UP":
-            changed = [*{*changed, *self._unconfirmed.give_up(region, named)}]
         if not changed:
             subject = f"Table {named} has no" if named else "No table has a"
             raise ValidationException(f"{subject} replica in {region or 'another Region'}")
@@ -259,7 +252,6 @@ class StatorOperations:
             name
             for name, table in self._context.tables.items()
             if table.replication
-            or table.awaits_regions
             or advice.of_table(table, self._context.region)
             or advice.separated(table)
             or self._specs.regions(name)
@@ -288,8 +280,6 @@ class StatorOperations:
         problem = problem or self._strong.trouble(name, context.region)
         if not self._specs.missing(name):  # Each of those has its own reason.
             problem = problem or context.dropped.get(table.table_id) or advice.separated(table)
-        if waiting := self._unconfirmed.problem(table):
-            problem = _together(problem, waiting)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
@@ -393,10 +383,6 @@ def _problem(member: Member, contact: Contact, link: Link) -> Problem | None:
             "of two concurrent writes can win",
         )
     return None
-
-
-def _together(first: Problem | None, second: Problem) -> Problem:
-    return Problem(first.reason, f"{first.message}. {second.message}") if first else second
 
 
 def _shown(problem: Problem | None) -> Members:

@@ -167,7 +167,7 @@ def problem_of(context: RegionsContext, agreement: Agreement) -> Problem | None:
     if region_log.is_lost:
         return Problem(
             "LogLost",
-            "This Region was put back from a copy or by a quorum recovery, and takes part no more. "
+            "This Region was put back from a copy, and takes part no more. "
             f"Send its clients to another replica. Giving up {context.region} there leaves that "
             "one as a plain table. If no other replica is left, give up both other Regions here",
         )

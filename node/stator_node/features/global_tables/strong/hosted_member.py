@@ -10,12 +10,11 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.features.global_tables import batches
-from stator_core.features.global_tables.membership.rewinding import is_rewound
 from stator_core.features.global_tables.strong import messages
 from stator_core.features.global_tables.strong.log import Mark, StoredLog, prefix_of
 from stator_core.features.global_tables.strong.member import Member, Outcome
@@ -44,8 +43,8 @@ NO_QUORUM = "This strongly consistent table has no answer from a second Region. 
 UNKNOWN = "The request may or may not have taken effect: no second Region confirmed it in time."
 TOO_MANY = "Too many requests wait for the other Regions. Nothing was begun: try again."
 LOST = (
-    "This Region was put back from a copy or by a quorum recovery, and has left this strongly "
-    "consistent table. Use another of its Regions."
+    "This Region was put back from a copy, and has left this strongly consistent table. Use "
+    "another of its Regions."
 )
 
 
@@ -58,8 +57,6 @@ class HostedMember:
         self.source = source
         self.is_begun = asyncio.Event()  # It is also set if the member has failed to begin.
         self.strong, self._region = table.strong, table.replication.region
-        # The groups of which this Region may have lost votes, entries or items in a recovery.
-        self.lost_groups: Container[str] = ()
         self._carrier = carrier
         self._deliver = deliver
         self._clock = clock
@@ -160,8 +157,6 @@ class HostedMember:
             logger.error("table %s: %s (%s)", self.name, LOST, error)
 
     async def _turn(self, member: Member) -> None:
-        if is_rewound(self._table()) or self.strong.group in self.lost_groups:
-            raise ReplicaDamaged("a partition was recovered from one replica")
         now, received, self._messages = self._now(), self._messages, []
         self._message_bytes = 0
         self._wakeup.clear()

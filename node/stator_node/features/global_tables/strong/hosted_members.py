@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 
 import orjson
@@ -36,7 +36,6 @@ FAILED_SECONDS = 1.0
 class HostedMembers:
     def __init__(self, carrier: Carrier, deliver: Deliver, clock: Clock) -> None:
         self.tasks = Tasks()
-        self.lost_groups: Container[str] = ()  # see `HostedMember`
         self._parts = carrier, deliver, clock
         self._running: dict[int, HostedMember] = {}
 
@@ -44,7 +43,6 @@ class HostedMembers:
         """Start the member of a partition that is led here, if it hosts one."""
         if source.partition_id not in self._running and hosts_member(source):
             member = self._running[source.partition_id] = HostedMember(source, *self._parts)
-            member.lost_groups = self.lost_groups
             self.tasks.start(self._run(member))
 
     async def answer(self, source: Source, body: bytes) -> bytes:

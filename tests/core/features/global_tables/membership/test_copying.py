@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_core.features.global_tables.membership import copying, rewinding
+from stator_core.features.global_tables.membership import copying
 from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.replicas.agreement import Agreement, State
 from support.global_tables.agreements import MUSIC, agreement_at, replica
@@ -24,29 +24,6 @@ def duty_of(own, agreement, region="east"):
 def test_only_the_source_sends_to_the_new_replica(agreement):
     assert (duty_of("west", agreement), duty_of("north", agreement)) == (Duty.COPIES, Duty.WAITS)
     assert duty_of("west", agreement, "north") is Duty.SENDS
-
-
-@pytest.mark.parametrize(
-    "rewound, later, duty",
-    [("west", 1, Duty.SENDS), ("west", -600, Duty.SENDS), ("north", 1, Duty.COPIES)],
-)
-def test_a_copy_ends_if_its_source_has_lost_items_whatever_the_clock_says(
-    agreement, rewound, later, duty
-):
-    there = Agreement(rewound, agreement.facts)
-    rewinding.note_lost_items(there, there.member("east").added / 1000 + later)
-
-    rewinding.end_copies(there, NOW + 1)
-
-    assert duty_of("west", there) is duty
-
-
-def test_a_loss_before_the_invitation_ends_no_copy(agreement):
-    agreement.put("rewound:west", 1, agreement.member("east").added / 1000 - 1)
-
-    rewinding.end_copies(agreement, NOW + 1)
-
-    assert duty_of("west", agreement) is Duty.COPIES
 
 
 def test_nobody_waits_for_a_source_that_is_gone(agreement):

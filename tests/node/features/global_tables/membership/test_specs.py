@@ -5,7 +5,6 @@ import asyncio
 import pytest
 
 from stator_core.features.backups.requests.restore_all import with_settings
-from stator_core.model.replicas.marks import as_unconfirmed
 from support.global_tables.virtual_regions import in_regions, linked, together, until, want, wanting
 from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes
@@ -153,7 +152,6 @@ async def restored(region):
     await region.crash(put_back=SlowDisk())
     await region.create()
     await region.put("a")
-    source = as_unconfirmed(source, region.name, region.now())
     region.node.life.save(with_settings(region.table, source, region.now()))
 
 
@@ -167,7 +165,6 @@ async def test_a_restored_replica_does_not_fill_a_third_region(before, west, eas
         await west.steer("GIVE_UP", "east")
         await west.delete("a")
         await west.put("b")
-    await until(lambda: not east.table.awaits_regions)
     west.cut = {"south", "east"}
     await south.create()
     for each in (east, south, west):

@@ -7,7 +7,6 @@ import pytest
 
 from stator_core.engine.ingestion import copied_items
 from stator_core.engine.placement import first_partitions
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.global_tables import copy_messages
 from stator_core.features.global_tables.copy_messages import Step
@@ -352,33 +351,3 @@ async def test_a_cluster_begins_with_partitions_and_fills_its_indexes(wire, monk
         assert await east.held() == NAMES
         assert await west.call("GetItem", Key=key("expired")) == {}
         east.running[0].cancel()
-
-
-@pytest.mark.long
-@in_regions
-async def test_a_source_that_goes_back_to_the_invitation_ends_with_the_items_of_its_copy(
-    wire, monkeypatch, west, east
-):
-    await large(west)
-    wire.runs_max = 0
-    await west.change("Create", "east")
-    older = west.copy()
-    for name in NAMES:
-        await west.put(name, v="new")
-    wire.runs_max = 2
-    await until(lambda: wire.calls[Step.INGEST] == 2)
-
-    async def slowly(sender, body):  # What the replica gives back overtakes the next run.
-        await asyncio.sleep(1 if body.startswith(copy_messages.MARK) else 0.7)
-        return await carry(sender, body)
-
-    await asyncio.sleep(2)
-    carry, names = Sender._carry, frozenset(["Music"])
-    monkeypatch.setattr(Sender, "_carry", slowly)
-    await west.crash(put_back=older)
-    west.tables.reconcile(Rewind(1, True, names, unconfirmed=names))
-    wire.runs_max = 1_000
-    await asyncio.sleep(60)
-    await together(west, east)
-
-    assert stored(west) == stored(east)

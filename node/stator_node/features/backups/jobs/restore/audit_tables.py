@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from stator_core.model.replicas.marks import AUDIT_KEY_NAMES
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.facts import PoolRestoreFacts
+
+AUDIT_KEY_NAMES = ("tableName", "moment")
 
 
 def is_of_audit(table: Table) -> bool:

@@ -26,7 +26,6 @@ from stator_core.features.backups.requests.restore_all import RestoreAll
 from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.policies.moved_tables import lapses
-from stator_core.model.replicas.marks import as_unconfirmed
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.table import Table
 from stator_node import machine
@@ -350,8 +349,6 @@ class PoolRestores:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
-        region = self._records.region  # Another Region may count on a replica of this name here.
-        table = as_unconfirmed(table, region, seconds)
         source = Source(table, Moment(plan.timeline, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
         self._tables.start_with_settings(source, maker, name, job.facts["try"])
