@@ -12,6 +12,8 @@ from model.objects import rewind, snapshot
 from real_supervisor import NAMESPACE, POOL, Kept, play
 from resource_changes import an_object
 from samples.sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
+from stator_core.model.tables.deleted import table_deleted
+from stator_core.model.tables.deletion import Deletion
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
@@ -22,7 +24,8 @@ from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.sole_objects import RENAME_SECONDS
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import CALLER, SmallCluster
+from table_stories import look
 
 pytestmark = pytest.mark.long
 
@@ -34,6 +37,7 @@ class Regions:
         self.is_cut = False
         self.carries_items = True
         self.kept = []
+        self.operations = {}
         self._endpoints = {}
 
     async def add(self, name, stack, has_table):
@@ -45,6 +49,7 @@ class Regions:
         parts = cluster.catalog, cluster.tables, data, ask, cluster.clock
         tables = GlobalTables(RegionsContext(name, {}, *parts))
         self._endpoints[name] = tables.receive, data.arrivals.take
+        self.operations[name] = tables.operations()
         kept = Kept(server, cluster, want_replicas=tables.want)
         tables.change_by(kept.supervisor.asks.operations())
         stack.push_async_callback(kept.close)
@@ -169,6 +174,31 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await eu.until_rest()
         await regions.until("Active", "Active")
         assert await artists(eu) == {"Nina"}
+
+    play_regions(scene)
+
+
+def test_no_object_replaces_a_lost_replica_but_all_adopt_the_one_that_a_person_asks_for():
+    async def scene(regions, eu, us):
+        await write(us, "Nina")
+        await regions.apply("Active", "Active")
+        await eu.until_rest()
+        catalog, now = eu.cluster.catalog, eu.cluster.clock.now()
+        lost = Deletion(now, "REQUESTED", "", now + 3_600, was_replica=True, is_partly_lost=True)
+        catalog.save_deleted(
+            table_deleted(catalog.tables["Music"].changed(status="DELETING", deletion=lost))
+        )
+
+        await regions.until("TableUnknown", "ReplicaMissing")
+        assert [await look(eu), await look(eu), catalog.tables] == [*["TableMissing"] * 2, {}]
+        assert "update-table" in condition_of(await us.look(KIND), "Replicating")["message"]
+
+        body = {"TableName": "Music", "ReplicaUpdates": [{"Create": {"RegionName": EU}}]}
+        await regions.operations[US]["UpdateTable"](body, CALLER)
+        await regions.until("Active", "Active")
+        await eu.until_rest()
+        assert await artists(eu) == {"Nina"}
+        assert eu.object()["status"]["tableId"] == catalog.tables["Music"].table_id
 
     play_regions(scene)
 
