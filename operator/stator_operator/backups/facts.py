@@ -1,7 +1,7 @@
 """Which facts of a status an object's record keeps, and when they replace that status. Pure.
 
-A record is written before its status, so it is usually at least as far. After a quorum recovery, or
-where the pool had no record of the object, the status is further. The one that is further counts.
+A record is written before its status, so it is usually at least as far. If the pool's records are
+older than the object, or it had none, the status is further. The one that is further counts.
 """
 
 from __future__ import annotations

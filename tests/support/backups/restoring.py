@@ -75,6 +75,12 @@ class Restoring:
         desired = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": is_on}}
         return await self.call("UpdateContinuousBackups", TableName="Music", **desired)
 
+    def give_up_timeline(self):
+        """Music goes on with a new timeline, as after a gap. Returns it as it was."""
+        table = self.tables["Music"]
+        self.process.archive_manager._give_up(table, table.archive_timeline)
+        return table
+
     async def restart(self):
         old = self.process
         self.process = Node(await old.crash(), object_store=old.object_store, clock=old.clock)

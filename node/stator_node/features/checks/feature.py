@@ -39,7 +39,6 @@ def add_checks(role: ControlRole, calls: Calls) -> None:
     service = CheckService(role, calls)
     role.operations["StatorCheckTable"] = service.check_table
     role.operations["StatorDescribeChecks"] = service.describe_checks
-    role.reconcilers["checks"] = service.reconcile
     role.before_undeletion.append(service.before_undeletion)
     role.last_check = service.last_check
     role.listeners[MESSAGE] = service.regions.receive

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import orjson
 
@@ -36,9 +36,6 @@ from stator_node.interfaces import Caller, StorageFailed
 from stator_node.pending import doubling_pauses
 from stator_node.roles.control import ControlRole
 from stator_node.scheduler import running_scheduler
-
-if TYPE_CHECKING:
-    from stator_core.engine.quorum_recovery.rewind import Rewind
 
 logger = logging.getLogger(__name__)
 
@@ -94,18 +91,6 @@ class CheckService:
             except StorageFailed as error:
                 raise ServiceUnavailable(f"The check cannot be recorded: {error}") from None
         return orjson.dumps({"Tables": [self._described(table)]})
-
-    def reconcile(self, rewind: Rewind) -> None:
-        """Begin new checks. Any table may have been halfway through a repair that is forgotten."""
-        for table in self._role.catalog.selected(None):
-            if table.indexes and rewind.concerns(table.name):
-                current = self._record(table).current
-                self._request(table, [*current.regions] if current else [])
-        # A damaged item that is given up leaves its local entries. Global indexes are filled again.
-        for kept in (each for each in self._role.catalog.kept() if each.local_indexes):
-            asked = kept, self._clock.now(), self._lanes(), ()  # It runs after an undeletion.
-            self._save(kept, self._record(kept).begun(*asked, is_requested=True))
-            self._role.store.sync()
 
     def before_undeletion(self, kept: Table, _new: Table) -> list[str]:
         """Have a check that the deletion has interrupted go on, under the table's new name."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.deleted_tables.period import KEPT_SECONDS_MAX
 from stator_core.json_types import Members
 from stator_core.model.evidence.purges import PurgeEvidence
@@ -42,14 +41,6 @@ class OperatorDeletedTables:
     def _apply_period(self) -> None:
         self._keeping.pool_seconds = self._settings.get(PERIOD, {}).get("seconds")
 
-    def reconcile(self, rewind: Rewind) -> None:
-        """Forget the period after a quorum recovery, since an outdated one may be too short.
-
-        The default holds until the operator sends it again.
-        """
-        if rewind.includes_records:
-            self._set_period(None)
-
     def facts(self) -> Members:
         """Return a part of GET /v1/pool."""
         by_node = Counter[str]()
@@ -70,14 +61,11 @@ class OperatorDeletedTables:
             raise malformed(f"seconds is no number from 0 to {KEPT_SECONDS_MAX}")
         if not all(isinstance(each, str) for each in members["announced"]):
             raise malformed("announced is a list of strings")
-        self._set_period(members.get("seconds"))
+        if (seconds := members.get("seconds")) != self._keeping.pool_seconds:
+            self._settings.save({PERIOD: None if seconds is None else {"seconds": seconds}})
+            self._apply_period()
         self._purges.save({each: None for each in members["announced"] if each in self._purges})
         return {}
-
-    def _set_period(self, seconds: int | None) -> None:
-        if seconds != self._keeping.pool_seconds:
-            self._settings.save({PERIOD: None if seconds is None else {"seconds": seconds}})
-            self._keeping.pool_seconds = seconds
 
     def _record_purge(self, table: Table, evidence: PurgeEvidence) -> None:
         if len(self._purges) < UNANNOUNCED_MAX:

@@ -20,7 +20,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     DynamoDBError,
     LimitExceededException,
@@ -77,7 +76,7 @@ class Progress:
 
 
 SETTLED = Progress(settled=True)
-UNCONFIRMED = 0  # a generation below any object's, so that the operator sends its spec again
+CANCELLED = 0  # the generation after a cancelled deletion, so that the operator sends a spec again
 
 
 class TableSpecs:
@@ -119,19 +118,6 @@ class TableSpecs:
         """Give specs their auto scaling, and have them leave alone the units that it sets."""
         self._scaling = scaling
         scaling.on_released(self._look_again)
-
-    def reconcile(self, rewind: Rewind) -> None:
-        """Pause all specs after a quorum recovery, until the operator sends them again.
-
-        An old spec would delete newer indexes, or a newer table of its name.
-        """
-        for name, spec in list(self._wanted.items()) if rewind.includes_records else ():
-            table = self._catalog.tables.get(name)
-            if not spec.deleting:
-                self._write(name, replace(spec, generation=UNCONFIRMED), self.holders.get(name))
-            elif table is not None and table.status != "DELETING":
-                self._cancel_deletion(table)
-                rewind.note(name, "it is kept, though a Table object of its name was deleted")
 
     def before_undeletion(self, _kept: Table, table: Table) -> list[str]:
         """Forget the name's spec, which would delete the table again or change it unasked.
@@ -317,8 +303,8 @@ class TableSpecs:
 
     def _advance(self, name: str) -> None:
         """Take one step for a table, unless it must wait."""
-        if self._wanted[name].generation == UNCONFIRMED and not self._wanted[name].deleting:
-            self._pause(name, "the spec may be outdated, and the operator has not sent it again")
+        if self._wanted[name].generation == CANCELLED and not self._wanted[name].deleting:
+            self._pause(name, "its deletion was cancelled, and the operator has sent no spec since")
             return
         if name in self._unanswered:
             self._take(name, *self._unanswered.pop(name))
@@ -431,7 +417,7 @@ class TableSpecs:
         The spec of a deletion was never checked.
         """
         logger.warning("table %s stays: nobody asks for its deletion any more", table.name)
-        spec = TableSpec(self._wanted[table.name].uid, UNCONFIRMED, desired_table.body_of(table))
+        spec = TableSpec(self._wanted[table.name].uid, CANCELLED, desired_table.body_of(table))
         self._write(table.name, spec, replace(self.holders.get(table.name), deleted_at=None))
 
     def _without_losses(

@@ -65,7 +65,6 @@ def serve(
     role.internal[WITH_AUDIT] = partial(audit.run_command, role.operations)
     deleted = OperatorDeletedTables(role, feature.find(DeletedTables).keeping)
     handlers["PUT", "deleted-tables", 1] = deleted.put
-    role.reconcilers["retention"] = deleted.reconcile
     objects = OperatorObjects(role.store, role.life, role.clock)
     handlers |= objects.handlers()
     role.archived["objects"] = objects.archived()
@@ -119,7 +118,6 @@ def _tables(
     specs = TableSpecs(*parts, changes, backups.operations)
     specs.scale_by(ObjectScaling(feature.find(Capacity).targets))
     owners.desired = specs.desired
-    role.reconcilers["table objects"] = specs.reconcile
     role.before_undeletion.append(specs.before_undeletion)
     role.archived["holders"] = specs.holders.archived()
     teams.waiting_for = specs.holders.waiting_for

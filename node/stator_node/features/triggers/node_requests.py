@@ -17,10 +17,8 @@ import orjson
 from stator_core import records
 from stator_core.features.triggers.trigger import Definition
 from stator_core.json_types import Json
-from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -76,8 +74,6 @@ class TriggerRequests:
             if (cursor := hosted.state.cursor(name)) is not None and hosted.raft.leader:
                 return cursor.delivered
         self._calls.look()
-        if self._host.links.hello.excluded and self._is_lost(table, partition_id):
-            return STAMPS
         return max(
             (
                 cursor.delivered
@@ -87,19 +83,6 @@ class TriggerRequests:
                 if cursor.name == name
             ),
             default=0,
-        )
-
-    def _is_lost(self, table: Table, partition_id: int) -> bool:
-        """Return whether a quorum recovery has replaced a partition that had no survivor."""
-        leaders = [each.descriptor for each in self._calls.view.leaders_of(table.identifier)]
-        known = {each.partition_id for each in leaders}
-        if partition_id in known or not cover_all_hashes(each.range for each in leaders):
-            return False
-        # A view from before the partition was split off lacks it too, but also its child here.
-        return all(
-            each.partition_id in known
-            for each in self._host.partitions.values()
-            if each.state and each.state.descriptor.parent_id == partition_id
         )
 
     def _execute(self, operation: str, body: Json) -> Any:

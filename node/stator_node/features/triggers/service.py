@@ -18,7 +18,6 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers import mappings, members, objects, progress
 from stator_core.features.triggers.progress import Progress
@@ -177,23 +176,6 @@ class TriggerService:
             return from_json(stored)
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return self.table_of(trigger) or next(deleted, None)
-
-    def reconcile(self, rewind: Rewind) -> None:
-        """Correct the triggers after a quorum recovery.
-
-        One that may have been deleted since would send its whole stream again, so it is disabled.
-        """
-        if not rewind.includes_records:
-            return
-        for table in self._catalog.tables.values():
-            for uuid in (each.uuid for each in table.triggers if each.uuid not in self.triggers):
-                if uuid not in self.kept.records:
-                    rewind.note(table.name, f"its trigger or Kinesis destination {uuid} is lost")
-        for uuid, trigger in list(self.triggers.items()):
-            if (its := self.table_of(trigger)) and mappings.is_mapping(trigger):
-                if trigger.ended is None and all(each.uuid != uuid for each in its.triggers):
-                    self._store(replace(trigger, is_enabled=False))
-                    rewind.note(its.name, f"trigger {uuid} may have been deleted, and is disabled")
 
     async def run(self) -> None:
         try:

@@ -61,7 +61,6 @@ def control(
             url = invoke.url_of(each.url, each.name)
             functions.of_flags[each.name] = _limited(Target(url), each)
     functions.on_changed = service.news.set
-    role.reconcilers["triggers"] = service.reconcile
     role.run(service.run)
     role.at_stop(turns.stop)
     return Control(service, functions, tables, partial(_call_in_turn, role, call, turns))

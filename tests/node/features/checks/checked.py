@@ -68,7 +68,7 @@ class Checked:
         role.clock = SimpleNamespace(now=now, monotonic=server.clock.monotonic)
         role.store, role.catalog, role.ask_region = server.store, server.catalog, ask_region
         role.leadership = Leadership(server.store)
-        role.operations, role.listeners, role.reconcilers, self.role = {}, {}, {}, role
+        role.operations, role.listeners, self.role = {}, {}, role
         role.before_undeletion = []
         add_checks(role, self.calls)
         await role.start()

@@ -5,7 +5,6 @@ import asyncio
 import pytest
 
 from node.features.checks.checked import BODY, cluster, faults, one_process, song
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.errors import (
     ResourceInUseException,
     ResourceNotFoundException,
@@ -65,7 +64,7 @@ async def test_a_request_survives_a_power_cut():
     async with one_process() as it:
         it.spoil("all", song(1), None)
         it.before_calls(fail)
-        it.role.reconcilers["checks"](Rewind(lost_writes={"Music"}))
+        it.ask("StatorCheckTable")
         it.server = Node(await it.server.crash(), clock=it.server.clock)
         await it.start()
 
@@ -86,15 +85,13 @@ async def test_a_successor_finishes_a_repair_and_counts_it_once():
 
 
 @in_virtual_time
-async def test_a_person_joins_a_requested_check_and_a_recovery_restarts_it():
+async def test_a_person_joins_a_requested_check():
     async with one_process() as it:
         it.before_calls(lambda _: asyncio.sleep(1))
         began = it.ask("StatorCheckTable")["CurrentCheck"]["StartDateTime"]
         await asyncio.sleep(1)
 
         assert it.ask("StatorCheckTable")["CurrentCheck"]["StartDateTime"] == began
-        it.role.reconcilers["checks"](Rewind(lost_entries={"Music"}))
-        assert it.ask()["CurrentCheck"]["StartDateTime"] > began
 
 
 @in_virtual_time
@@ -119,7 +116,7 @@ async def test_undecided_and_overdue_are_problems_that_go_with_their_table():
 
 @pytest.mark.parametrize("kept_for", [0, 20])
 @in_virtual_time
-async def test_a_recovery_s_check_goes_on_after_an_undeletion_under_another_name(kept_for):
+async def test_a_check_goes_on_after_an_undeletion_under_another_name(kept_for):
     async def fail_until_deleted(verb):
         if "Music" in it.server.catalog.tables:
             await fail(verb)
@@ -127,7 +124,7 @@ async def test_a_recovery_s_check_goes_on_after_an_undeletion_under_another_name
     async with one_process() as it:
         it.spoil("all", song(1), None)
         it.before_calls(fail_until_deleted)
-        it.role.reconcilers["checks"](Rewind(lost_writes={"Music"}))
+        it.ask("StatorCheckTable")
         it.server.life.kept_seconds = lambda _: DAY
         await it.call("DeleteTable")
         while not it.server.catalog.kept():  # noqa: ASYNC110  # Nothing announces it.

@@ -2,7 +2,6 @@
 
 import pytest
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.deleted_tables import bounds
 from stator_node.features.operator_api.deleted_tables import OperatorDeletedTables
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
@@ -36,7 +35,7 @@ def test_a_successor_has_the_period_and_the_purges(tmp_path, monkeypatch):
     run(main())
 
 
-def test_a_rewound_period_is_dropped_and_wrong_members_are_refused(tmp_path):
+def test_wrong_members_are_refused(tmp_path):
     async def main():
         async with KeepingRole(tmp_path).running() as it:
             await put(api := OperatorDeletedTables(it.role, it.keeping), seconds=0)
@@ -44,7 +43,5 @@ def test_a_rewound_period_is_dropped_and_wrong_members_are_refused(tmp_path):
                 with pytest.raises(Refused, match=next(iter(wrong))):
                     await put(api, **wrong)
             assert it.role.life.kept_seconds("JOB_ENDED") == 0
-            api.reconcile(Rewind(includes_records=True))
-            assert it.role.life.kept_seconds("JOB_ENDED") == 86_400
 
     run(main())

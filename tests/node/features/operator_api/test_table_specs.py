@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
 from stator_core.model.replicas.marks import NOT_DELETED, marked
@@ -290,24 +289,6 @@ def test_a_control_store_that_refuses_is_waited_for() -> None:
         kept.node.store.fail_with = None
         await kept.settle()
         assert kept.body == create_body()
-
-    story(tell)
-
-
-@pytest.mark.parametrize("deletes", [False, True])
-def test_a_spec_from_before_a_recovery_does_nothing_until_it_is_sent_again(deletes) -> None:
-    async def tell(kept: Kept) -> None:
-        kept.want(Tags=TAGS)
-        await kept.settle()
-        kept.tables.delete("Music", GONE) if deletes else kept.want(2, Tags=[])
-
-        kept.tables.reconcile(Rewind(includes_records=True))
-
-        await asyncio.sleep(10)
-        assert kept.body["Tags"] == TAGS
-        kept.want(2, Tags=[])
-        await kept.settle()
-        assert not kept.body.get("Tags")
 
     story(tell)
 

@@ -5,11 +5,8 @@ import contextlib
 
 import pytest
 
-from stator_core.engine.partitions.descriptor import Generation
-from stator_core.engine.quorum_recovery.plan import Action, Result, Step
 from stator_core.features.triggers import objects
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.quorum_recovery import steps
 from support.triggers.triggering import AWAY, in_a_cluster, number_of, poisoned, split, trigger_on
 
 pytestmark = pytest.mark.long
@@ -44,25 +41,6 @@ async def test_partitions_that_are_split_off_wait_for_their_parents(music):
     await music.until(lambda: by_item(music) == [[1, 2, 3]] * len(KEYS))
     await music.add(start=0)
     await music.until(lambda: by_item(music) == [[1, 2, 3, 1, 2, 3]] * len(KEYS))
-
-
-@in_a_cluster
-async def test_a_partition_does_not_wait_for_a_parent_that_a_recovery_has_replaced(music):
-    music.function.handler = poisoned(1)
-    await music.add()
-    await write_all(music, 1)
-    await split(music, 1, HASH_SPACE // 2, 101)
-    hosts = [pod.node.host for pod in music.process.pods]
-    parent = hosts[0].partitions[1].state.descriptor
-    for host in hosts:
-        host.links.hello.excluded.add(["lost-node"])
-        await steps.take(host, Step(Action.DISCARD, "", 1, 3))
-    empty = Result(parent.table_identifier, parent.range, Generation(200, 9))
-    await steps.take(hosts[0], Step(Action.CREATE_EMPTY, "", result=empty))
-
-    await write_all(music, 2)
-
-    await music.until(lambda: by_item(music) == [[2]] * len(KEYS))
 
 
 @in_a_cluster

@@ -1,7 +1,7 @@
 """Chooses among the archived states of the tables that have had one name.
 
-A pool's restore leaves the lost pool's timelines in the store, and a quorum recovery leaves the
-table's earlier one. Their windows stay restorable, but are not the latest state of that name.
+A pool's restore leaves the lost pool's timelines in the store, and a table that was replaced or
+had a gap leaves its earlier one. Their windows stay restorable, but are not its latest state.
 """
 
 from __future__ import annotations
@@ -29,6 +29,6 @@ def _supersedes(table: Table, window: Window, backup: Backup) -> bool:
     if table.table_id != backup.pin.table.table_id:
         return bool(table.created >= backup["BackupCreationDateTime"])
     timeline, stamp = backup.pin.moment
-    if backup.is_system:  # Nothing is written after a deletion, unless a recovery has undone it.
+    if backup.is_system:  # Nothing is written after a deletion, unless an old copy went on.
         return window.timeline != timeline and window.earliest > stamp
     return window.timeline == timeline or window.latest >= stamp

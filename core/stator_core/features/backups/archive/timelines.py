@@ -46,7 +46,7 @@ def owner_of(timeline: str) -> str:
 def beside(window: Window, present: Window | None) -> Window | None:
     """Return the part of a window that is its table's history, beside the timeline that it feeds.
 
-    Nodes that a quorum recovery has excluded may go on writing to the former timeline. So where
+    Another copy of the data may go on writing to a timeline that this one has given up. So where
     two overlap, the other one ends before the present one begins.
     """
     if present is None or window.timeline == present.timeline:
@@ -72,8 +72,8 @@ class Timeline:
     """A timeline as the store describes it. `table` is the table's latest descriptor.
 
     The window begins at `earliest`. If `days` is 0 there is no window, only retained points.
-    It ends at `left`, unless that is 0: the table left the timeline then in a quorum recovery, so
-    only excluded nodes can have written anything later.
+    It ends at `left`, unless that is 0. Only earlier releases set it, where nodes that they had
+    shut out might go on writing.
     """
 
     name: str

@@ -47,7 +47,7 @@ async def test_a_backup_says_why_it_waits_and_fails_unless_its_table_is_being_de
 
 @with_music
 async def test_no_moment_is_retained_before_a_new_timeline_has_begun(music):
-    music.process.archive_manager.leave_timeline(table := music.tables["Music"])
+    table = music.give_up_timeline()
     asked = {"TableArn": table.arn, "S3Bucket": "harbour"}
 
     assert "ServiceUnavailable" in await music.refusal("ExportTableToPointInTime", **asked)

@@ -421,22 +421,6 @@ class ArchiveManager:
         self.shared.save(table.changed(archive_timeline=timeline))
         return timeline
 
-    def leave_timeline(self, table: Table) -> None:
-        """Go on with a new timeline, because the table may lack writes that its present one has."""
-        if (timeline := table.archive_timeline) is None:
-            return
-        ahead = (each.until for each in self._record.unsure_of(timeline))
-        self._record.save_left(timeline, max([self.shared.now(), *ahead]) + unsure_times.TOLERANCE)
-        if timeline in self._record.timelines:
-            self._give_up(table, timeline)
-        else:
-            self._open(table)
-
-    def distrust_record(self) -> None:
-        """Have the record compared with the store before anything is shown or removed."""
-        if not self._is_lost() and self._record.owner:
-            self._record.save_owner(self._record.owner, is_lost=True)
-
     async def inherit(self, former: ItemStore) -> None:
         """Adopt the backups and windows of the predecessor that had this control store.
 

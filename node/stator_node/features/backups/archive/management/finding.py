@@ -96,6 +96,15 @@ async def compare_timeline(record: ArchiveRecord, archive: Objects, timeline: st
             record.change_timeline(timeline, earliest=stored.earliest, is_broken=True)
 
 
+async def stored_end(archive: Objects, timeline: str) -> int:
+    """Return `Timeline.left`, which only the store knows."""
+    name = objects.TIMELINES + timeline
+    try:
+        return objects.read_timeline(name, await archive.get(name)).left
+    except NoSuchObject, ObjectDamaged, NotRestorable:
+        return 0
+
+
 async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
     timeline = objects.read_timeline(name, await archive.get(name))
     ends = [ended for _, ended in await numbers_under(archive, objects.bases_of(timeline.name))]
@@ -115,5 +124,4 @@ async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now
     if known := record.timelines.get(timeline.name):
         table = max(known.table, found.table, key=lambda each: each.revision)
         found = replace(found, table=table, ended=known.ended or now)
-    record.save_left(timeline.name, timeline.left or record.left.get(timeline.name, 0))
     record.save_timeline(found)

@@ -37,7 +37,6 @@ def copy_record(record: ArchiveRecord, former: ArchiveRecord, now: int) -> None:
         record.save_sharing(WARY_SECONDS, record.home, is_shared=True)
     for name, line in former.timelines.items():
         if name not in record.timelines:
-            record.save_left(name, former.left.get(name, 0))
             record.save_timeline(replace(line, ended=line.ended or now, ends_with_table=False))
     for copy, name in former.unpinned.items():
         record.save_release(name, copy)

@@ -6,7 +6,6 @@
                          and optionally `is_shared` and `home`
     archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
-    archive-left/TIMELINE    where a quorum recovery has ended its window. It may precede the line
     archive-stores/used  the fingerprints of the object stores last in use
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
@@ -33,8 +32,6 @@ from stator_node.interfaces import ItemStore
 VERSION = 1
 PREFIX = b"archive/"
 END = b"archive0"
-LEFT_PREFIX = b"archive-left/"
-LEFT_END = b"archive-left0"
 STORES_PREFIX = b"archive-stores/"
 
 
@@ -81,13 +78,9 @@ class ArchiveRecord:
         self.timelines: dict[str, TimelineRecord] = {}
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # released points, by the name of their copy to delete
-        self.left: dict[str, int] = {}  # by timeline: see `Timeline.left`
         self.stores: list[str] = []
         if (used := store.get_from("meta", STORES_PREFIX + b"used")) is not None:
             self.stores = _read(STORES_PREFIX + b"used", used)["stores"]
-        for key, stored in store.cursor("meta", LEFT_PREFIX, LEFT_END):
-            members = _read(key, stored)
-            self.left[members["name"]] = members["left"]
         for key, stored in store.cursor("meta", PREFIX, END):
             members = _read(key, stored)
             if "owner" in members:
@@ -145,14 +138,7 @@ class ArchiveRecord:
     def unsure_of(self, name: str) -> Spans:
         return self.timelines[name].unsure if name in self.timelines else ()
 
-    def save_left(self, name: str, left: int) -> None:
-        if self.left.get(name, 0) != left:
-            self._write(name, {"name": name, "left": left} if left else None, LEFT_PREFIX)
-            self.left[name] = left
-
     def remove_timeline(self, name: str) -> None:
-        self.save_left(name, 0)
-        self.left.pop(name, None)
         self._write(f"lines/{name}", None)
         del self.timelines[name]
 

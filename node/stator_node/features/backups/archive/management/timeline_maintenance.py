@@ -29,7 +29,7 @@ from stator_node import maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management import removal
-from stator_node.features.backups.archive.management.finding import compare_timeline
+from stator_node.features.backups.archive.management.finding import compare_timeline, stored_end
 from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
@@ -221,7 +221,6 @@ class TimelineMaintenance:
     def follow(self, table: Table) -> None:
         """Record the table's description, unless nothing has changed. Raises StorageFailed."""
         if self._followed != (table, self.kept):
-            self._record.save_left(self.name, 0)
             self._record.change_timeline(
                 self.name,
                 table=table.unarchived(),
@@ -404,7 +403,10 @@ class TimelineMaintenance:
 
     async def _copy(self) -> None:
         """Write the timeline's object to the store, if it has changed."""
-        kept, left = self.kept, self._record.left.get(self.name, 0)
+        left = self._copied.left if self._copied else 0
+        if self._copied is None and self.kept.days and self.table() is None:
+            left = await stored_end(self._shared.archive, self.name)
+        kept = self.kept
         timeline = Timeline(self.name, kept.table, kept.earliest, kept.days, self.unsure, left)
         if kept.began and timeline != self._copied:
             shared, name = self._shared, objects.TIMELINES + self.name

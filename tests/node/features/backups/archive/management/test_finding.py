@@ -126,3 +126,17 @@ async def test_a_backup_that_differs_from_its_copy_is_whole_unless_it_lacks_data
     assert bool(found and found.whole_at) == is_whole
     assert (it.manager.failure_of("b") is None and copy in it.archive.objects) == is_whole
     await it.halt()
+
+
+@in_virtual_time
+async def test_the_end_that_an_earlier_release_gave_a_window_is_kept():
+    it, name = ScriptedArchive(), objects.TIMELINES + LINE
+    it.archive.objects[name] = objects.encode_timeline(Timeline(LINE, TABLE, 10, 7, left=20))
+    now = it.shared.now()
+    it.record.save_timeline(TimelineRecord(LINE, TABLE, 5, 10, 10, aged=now, ended=now))
+    await it.start()
+    await asyncio.sleep(1)
+
+    stored = objects.read_timeline(name, it.archive.objects[name])
+    assert (stored.days, stored.left) == (5, 20)
+    await it.halt()

@@ -136,7 +136,7 @@ async def guard(pool):
 
 async def end_window(pool):
     await asyncio.sleep(8)
-    pool.process.archive_manager.leave_timeline(table := pool.tables["Music"])
+    table = pool.give_up_timeline()
     off = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": False}}
     await pool.call("UpdateContinuousBackups", TableName="Music", **off)
     await asyncio.sleep(8)

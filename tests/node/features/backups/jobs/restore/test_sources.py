@@ -120,8 +120,8 @@ async def test_nor_for_a_successor_without_recovery(music):
 
 
 @with_music
-async def test_the_timeline_from_before_a_recovery_is_not_the_latest_state(music):
-    music.process.archive_manager.leave_timeline(music.tables["Music"])
+async def test_the_timeline_from_before_a_gap_is_not_the_latest_state(music):
+    music.give_up_timeline()
     await asyncio.sleep(5)
     key = {name: ITEMS[0][name] for name in music.tables["Music"].key_names}
     await music.call("DeleteItem", TableName="Music", Key=key)
