@@ -1,115 +1,211 @@
-"""A recovery from a survivor that has missed the beginning of a global table."""
+"""A recovery in one Region of a global table, and what the other Regions make of it."""
 
 import asyncio
+import contextlib
 
 import pytest
 
-from simulation.product.client import Failed
+from simulation.product.client import Refused
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
-from simulation.product.steps.regions import cut_off, updates
+from simulation.product.steps.regions import updates
+from simulation.product.stories import DEFINITION, KEYS
+from simulation.quorum_recovery.losing import POOL, LosingPool, both_scopes
 from simulation.quorum_recovery.recovery_world import item_of
-from simulation.quorum_recovery.test_reconciliation import DEFINITION, SYSTEM, Pool
+from stator_core.errors import ServiceUnavailable
+from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.features.global_tables.internal_operations import RECEIVE
+from stator_node.interfaces import Caller
 
 pytestmark = pytest.mark.long
 
 MUSIC = {"TableName": "Music"}
-# What still knows of the replicas. With five nodes, only that partition loses its majority.
-REMEMBERING = {
-    "a peer": (3, SYSTEM),
-    "the supervisor": (3, SYSTEM),
-    "the partition": (5, SYSTEM),
-    "the catalog": (5, "Music"),
-}
-CASES = [pytest.param(it, marks=[pytest.mark.thorough] * (it != "a peer")) for it in REMEMBERING]
 
 
-def follow(directory, remembering, others, change, check, recover=Pool.recover):
-    nodes, lost = REMEMBERING[remembering]
+class RegionPool(LosingPool):
+    """The first Region is the pool that loses its quorum. `there` asks the second."""
 
+    def there(self, operation, **body):
+        return self.client.call(self.regions[1], operation, **MUSIC, **body)
+
+    async def until_there(self, text, operation):
+        while text not in str(shown := await self.there(operation)):
+            await self.client.wait(f"no {text} in {shown}")
+        return str(shown)
+
+    async def keys_there(self):
+        found = await self.there("Scan", ConsistentRead=True)
+        return sorted(item["pk"]["S"] for item in found["Items"])
+
+    async def add_replica(self):
+        await self.ask("UpdateTable", "Music", ReplicaUpdates=updates("Create", self.regions[1]))
+        await self.active("Music")
+
+    async def refill(self):
+        await self.there("UpdateTable", ReplicaUpdates=updates("Create", self.region))
+        await self.until("'Music'", "ListTables")
+        await self.active("Music")
+
+    async def lose_quorum(self):
+        await asyncio.sleep(2)
+        self.lose(self.holders("Music")[1:])
+
+    async def names(self):
+        return (await self.ask("ListTables"))["TableNames"]
+
+
+@pytest.fixture
+def follow(tmp_path):
+    def run(story, nodes, other_regions=1):
+        with undisturbed():
+            pool = RegionPool(Plan(1, (nodes, *[1] * other_regions)), tmp_path, False)
+            pool.story = story
+            outcome = outcome_of(pool)
+        assert not outcome.failure, "\n".join([*outcome.journal, outcome.failure])
+
+    return run
+
+
+@both_scopes
+def test_the_copy_stays_aside_and_one_request_refills_the_replica(follow, nodes):
     async def story(pool):
+        await pool.create()
+        await pool.add_replica()
+        await pool.lose_quorum()
+        await pool.there("PutItem", Item=item_of("later"))
+        await pool.there("DeleteItem", Key={"pk": {"S": KEYS[0]}})
+
+        result = await pool.recover()
+
+        copy, command = (
+            f"Music-recovered-{result['PlanId']}",
+            f"Create={{RegionName={pool.region.name}}}",
+        )
+        assert command in str(result["Notes"])
+        assert command in await pool.until_there("ReplicaMissing", "StatorDescribeReplication")
+        await asyncio.sleep(10)
+        assert await pool.names() == [copy]
+
+        await pool.refill()
+
+        assert await pool.keys() == await pool.keys_there() == [*KEYS[1:], "later"]
+        assert await pool.keys(copy) == KEYS
+        await pool.ask("PutItem", "Music", Item=item_of("refilled"))
+        await pool.until_there("refilled", "Scan")
+        assert "Trouble" not in str(await pool.there("StatorDescribeReplication"))
+
+    follow(story, nodes)
+
+
+@both_scopes
+def test_nothing_answers_as_a_strong_table_that_goes_on_elsewhere(follow, nodes):
+    async def story(pool):
+        _, second, witness = pool.regions
         await pool.ask("CreateTable", "Music", **DEFINITION)
         await pool.active("Music")
-        await asyncio.sleep(2)
-        with pool.missed_by_the_survivor_of(lost):
-            await pool.ask("UpdateTable", "Music", **change(*pool.regions[1:]))
-            await pool.active("Music")
-            await pool.ask("PutItem", "Music", Item=item_of("before"))
-            await asyncio.sleep(1)
-        if remembering != "the supervisor":
-            pool.region.processes("supervisor")[0].lose_disk()
-        assert await recover(pool) == ({lost} if nodes > 3 else {SYSTEM, "Music"})
-        await pool.until("ACTIVE", "StatorDescribeReplication", "Music")
-        await pool.client.call(pool.regions[1], "PutItem", **MUSIC, Item=item_of("there"))
-        await check(pool)
-
-    with undisturbed():
-        pool = Pool(Plan(1, (nodes, *[1] * others)), directory, False)
-        pool.story = story
-        outcome = outcome_of(pool)
-    assert not outcome.failure, "\n".join([*outcome.journal, outcome.failure])
-
-
-async def is_replicated(pool):
-    await pool.ask("PutItem", "Music", Item=item_of("here"))
-    for region in pool.regions[:2]:
-        while (found := await pool.client.call(region, "Scan", **MUSIC))["Count"] != 3:
-            await pool.client.wait(f"{region} has {found}")
-
-
-async def is_refused(pool):
-    await pool.until("LogLost", "StatorDescribeReplication", "Music")
-    with pytest.raises(Failed, match="quorum recovery"):
-        await pool.client.once(pool.region, "PutItem", MUSIC | {"Item": item_of("here")})
-
-
-async def recover_apart(pool):
-    """No request that a global table would answer differently passes, from the first moment."""
-    key, causes = {"Key": {"pk": {"S": "before"}}}, set()
-
-    async def keep_asking(operation, body):
-        while True:
-            try:
-                await pool.client.once(pool.region, operation, MUSIC | key | body)
-                causes.add(f"{operation} has passed")
-            except Failed as error:
-                causes.add("named" if "stator regions status" in str(error) else "")
-            await asyncio.sleep(0.05)
-
-    requests = {"DeleteItem": {}, "GetItem": {"ConsistentRead": True}}
-    with cut_off(pool, pool.region):
-        asking = [asyncio.create_task(keep_asking(*each)) for each in requests.items()]
-        recovered = await pool.recover()
-        await asyncio.sleep(10)
-        for each in asking:
-            each.cancel()
-        assert causes - {""} == {"named"}
-        await pool.until("Unconfirmed", "StatorDescribeReplication", "Music")
-        await asyncio.sleep(9)  # The gateway still retries the last requests.
-    return recovered
-
-
-def test_a_table_that_may_have_missed_its_joining_waits_for_the_other_regions(tmp_path):
-    change = lambda other: {"ReplicaUpdates": updates("Create", other)}
-
-    follow(tmp_path, "a peer", 1, change, is_replicated, recover_apart)
-
-
-@pytest.mark.parametrize("remembering", CASES)
-def test_an_eventual_table_is_replicated_again(tmp_path, remembering):
-    change = lambda other: {"ReplicaUpdates": updates("Create", other)}
-
-    follow(tmp_path, remembering, 1, change, is_replicated)
-
-
-@pytest.mark.parametrize("remembering", CASES)
-def test_a_strong_table_serves_only_if_its_partition_is_intact(tmp_path, remembering):
-    def change(other, witness):
-        return {
-            "MultiRegionConsistency": "STRONG",
-            "ReplicaUpdates": updates("Create", other),
+        members = {
+            "ReplicaUpdates": updates("Create", second),
             "GlobalTableWitnessUpdates": updates("Create", witness),
         }
+        await pool.ask("UpdateTable", "Music", MultiRegionConsistency="STRONG", **members)
+        await pool.active("Music")
+        await pool.ask("PutItem", "Music", Item=item_of("before"))
+        await pool.lose_quorum()
 
-    check = is_replicated if remembering == "the partition" else is_refused
-    follow(tmp_path, remembering, 2, change, check)
+        result = await pool.recover()
+
+        copy = f"Music-recovered-{result['PlanId']}"
+        await pool.there("PutItem", Item=item_of("later"))
+        assert await pool.keys_there() == ["before", "later"]
+        assert "give-up" in await pool.until_there("ReplicaMissing", "StatorDescribeReplication")
+        assert (await pool.names(), await pool.keys(copy)) == ([copy], ["before"])
+        with pytest.raises(Refused, match="ResourceNotFound"):
+            await pool.ask("Scan", "Music")
+        await pool.ask("DeleteTable", copy)
+        await pool.until(copy, "StatorListDeletedTables")
+        with pytest.raises(Refused, match="outdated copy"):
+            await pool.ask("StatorUndeleteTable", copy, TargetTableName="Music")
+
+    follow(story, nodes, other_regions=2)
+
+
+@both_scopes
+def test_a_survivor_that_missed_the_addition_of_a_replica(follow, nodes):
+    """With its system partition the pool still knows of the replica, and otherwise it does not."""
+
+    async def story(pool):
+        await pool.create()
+        await asyncio.sleep(2)
+        with pool.missed_by_the_survivor_of("Music"):
+            await pool.add_replica()
+            await pool.there("PutItem", Item=item_of("later"))
+
+        result = await pool.recover()
+
+        report = await pool.until_there("ReplicaMissing", "StatorDescribeReplication")
+        if nodes == POOL:
+            await pool.until("NotReplicated", "StatorDescribeReplication", "Music")
+            await pool.ask("PutItem", "Music", Item=item_of("apart"))
+            await asyncio.sleep(10)
+            assert await pool.keys() == ["apart", *KEYS]
+            assert "delete it, and run `aws dynamodb update-table" in report
+            await pool.ask("DeleteTable", "Music")
+            await pool.until("[]", "ListTables")
+        else:
+            assert await pool.names() == [f"Music-recovered-{result['PlanId']}"]
+        await pool.refill()
+        assert await pool.keys() == await pool.keys_there() == [*KEYS, "later"]
+
+    follow(story, nodes)
+
+
+@both_scopes
+def test_a_cancelled_recovery_leaves_the_replica_as_it_was(follow, nodes):
+    async def story(pool):
+        await pool.create()
+        await pool.add_replica()
+        await asyncio.sleep(2)
+        table_id = (await pool.active("Music"))["TableId"]
+        with contextlib.ExitStack() as away:
+            for node in pool.holders("Music")[1:]:
+                away.enter_context(node.down())
+            plan_id = await pool.confirm(zones=())
+            await pool.there("PutItem", Item=item_of("later"))
+            if nodes == POOL:  # It waits for empty nodes.
+                await asyncio.sleep(20)
+            assert "ReplicaMissing" not in str(await pool.there("StatorDescribeReplication"))
+
+            await pool.wish(plan_id, "CANCEL")
+            await pool.until("CANCELLED", "StatorRecoverQuorum", PlanId=plan_id, Action="CANCEL")
+
+        await pool.until("later", "Scan", "Music")
+        await pool.ask("PutItem", "Music", Item=item_of("resumed"))
+        await pool.until_there("resumed", "Scan")
+        assert (await pool.active("Music"))["TableId"] == table_id
+        assert await pool.names() == ["Music"]
+
+    follow(story, nodes)
+
+
+def test_a_provisional_pool_tells_no_region_that_it_lacks_a_table(follow, monkeypatch):
+    """Only a gateway in its supervisor's process reaches it, so the test asks in its place."""
+    refusals, add_control = [], GlobalTables.cluster_control
+
+    def add_and_ask(feature, role, data):
+        add_control(feature, role, data)
+        if data.view.links.hello.incarnation.is_provisional:
+            try:
+                role.internal[RECEIVE]({"look": ["Music"]}, Caller("", "", "another"))
+            except ServiceUnavailable as error:
+                refusals.append(str(error))
+
+    async def story(pool):
+        await pool.create()
+        await pool.add_replica()
+        await pool.lose_quorum()
+        await pool.recover()
+
+    monkeypatch.setattr(GlobalTables, "cluster_control", add_and_ask)
+    follow(story, POOL)
+
+    assert set(refusals) == {"Its pool does not serve yet"}

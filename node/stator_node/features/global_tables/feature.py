@@ -53,7 +53,7 @@ class GlobalTables(Feature):
             made, self._local = wiring.local_control(role, regions, data)
             return made
 
-        self._add_control(role, make)
+        self._add_control(role, make, lambda: False)
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         def make(regions: RegionSettings) -> service.GlobalTables:
@@ -61,10 +61,13 @@ class GlobalTables(Feature):
 
             return wiring.cluster_control(role, regions, data)
 
-        self._add_control(role, make)
+        self._add_control(role, make, lambda: data.view.links.hello.incarnation.is_provisional)
 
     def _add_control(
-        self, role: ControlRole, make: Callable[[RegionSettings], service.GlobalTables]
+        self,
+        role: ControlRole,
+        make: Callable[[RegionSettings], service.GlobalTables],
+        is_provisional: Callable[[], bool],
     ) -> None:
         regions, tasks = role.settings.regions, Tasks()
         why_not = _wrong_name(role)
@@ -85,6 +88,8 @@ class GlobalTables(Feature):
             return orjson.dumps(await own.receive(sender, message))
 
         def receive(message: dict[str, Any], caller: Caller) -> Pending[bytes]:
+            if is_provisional():  # Its predecessor may serve again, with the replicas that it has.
+                raise ServiceUnavailable("Its pool does not serve yet")
             return tasks.start(answer(message, caller.region))
 
         role.internal[RECEIVE] = receive
