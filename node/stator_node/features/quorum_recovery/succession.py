@@ -43,10 +43,12 @@ async def run(view: ClusterView, pool: Pool) -> None:
 
 
 def _may_be_sealed(view: ClusterView) -> bool:
-    """A rewound node gives no report, so it cannot say so."""
+    """A rewound node gives no report, and a cancelled incarnation's supervisor gets none."""
     leaders = view.leaders_of(SYSTEM_IDENTIFIER)
     if any(leader.descriptor.partition_id == SYSTEM_PARTITION for leader in leaders):
         return False
+    if view.links.hello.incarnation.is_provisional:
+        return True
     fresh = {node.node_id: node for node in view.fresh()}
     is_mute = any(map(view.links.is_up, view.nodes.keys() - fresh.keys()))
     return is_mute or any(node.report.sources_of for node in fresh.values())
