@@ -484,9 +484,12 @@ class TableLifecycle:
                 "created, updated, or deleted simultaneously"
             )
 
-    def save(self, table: Table) -> None:
-        """Make a change durable and have its work done. Raises StorageFailed."""
-        self._check_drops_only(table, frozenset())
+    def save(self, table: Table, *, refilled: frozenset[str] = frozenset()) -> None:
+        """Make a change durable and have its work done. Raises StorageFailed.
+
+        `refilled` names the indexes that it begins anew, under other identifiers.
+        """
+        self._check_drops_only(table, refilled)
         self._store(table)
 
     def _check_drops_only(self, table: Table, index_names: frozenset[str]) -> None:

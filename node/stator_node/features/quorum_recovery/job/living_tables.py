@@ -45,11 +45,11 @@ class LivingTables:
     async def refill(self, confirmed: Recovery) -> None:
         """Have the lost indexes filled again, and let the tokens' home begin anew."""
         for table in self._tables():
-            lost = [
-                index.identifier
+            lost = {
+                index.identifier: index.name
                 for index in table.global_indexes
                 if index.identifier in confirmed.indexes and index.status != "DELETING"
-            ]
+            }
             if lost:
                 renewed = copies.with_new_indexes(
                     table, dict(zip(lost, self._catalog.identifiers(), strict=False))
@@ -57,7 +57,7 @@ class LivingTables:
                 if table.identifier in self._catalog.deleted:
                     self._catalog.save_deleted(renewed)
                 else:
-                    self._life.save(renewed)
+                    self._life.save(renewed, refilled=frozenset(lost.values()))
         used = {index.identifier for table in self._tables() for index in table.global_indexes}
         self._data.supervisor.record_gone(set(confirmed.indexes) - used)
         while (lost_tokens := confirmed.token_partitions) is not None:
