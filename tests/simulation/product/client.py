@@ -52,6 +52,7 @@ class Unknown(Failed):
 class Unserved(NamedTuple):
     """A request that got a server error, no answer (`status` is None), or a late one (200)."""
 
+    region: Any
     gateway: Any
     operation: str
     tables: set[str]
@@ -85,7 +86,7 @@ class Client:
         if operation in OF_ONE_ITEM:
             self.first_used.setdefault(body["TableName"], self._run.now)
         asked_at = self._run.now
-        status, content = await self._noted_exchange(gateway, port, operation, request)
+        status, content = await self._noted_exchange(region, gateway, port, operation, request)
         if self._run.is_verbose:
             self._run.note(f"{gateway} {operation} {body!s:.300} -> {status} {content[:300]}")
         if content.startswith(b"<"):
@@ -190,12 +191,13 @@ class Client:
         head = f"{method} {target} HTTP/1.1\r\n{lines}content-length: {len(content)}\r\n\r\n"
         return head.encode() + content
 
-    async def _noted_exchange(self, gateway, port, operation, request):
+    async def _noted_exchange(self, region, gateway, port, operation, request):
         run, began = self._run, self._run.now
 
         def note(status, text):
             tables = set(re.findall(r"table\d+", request.decode()))
-            self.unserved.append(Unserved(gateway, operation, tables, began, run.now, status, text))
+            request_of = region, gateway, operation, tables
+            self.unserved.append(Unserved(*request_of, began, run.now, status, text))
 
         self.unanswered.append(request)
         try:

@@ -21,6 +21,7 @@ from simulation.product.real_reads import RealReads
 from stator_core.model.formats.raft_message_format import BATCH, decode_batch
 from stator_node import machine
 from stator_node.cli import commands
+from stator_node.engine.transport.seeds import SUPERSEDED
 from stator_node.interfaces import StorageFailed
 from stator_node.processes import gateway, local, storage, supervisor
 from stator_node.roles.role import CannotStart
@@ -74,7 +75,7 @@ class Process:
         self.health = None
         self.first_start = run.begin_harm("start", [self] * (command in ("gateway", "local")))
         self.on_write = run.moments.look_at
-        self.is_lost = self.may_end = False
+        self.is_lost = self.is_put_back = self.may_end = False
         self._holds = self._starts_alone = 0
         disk = DiskSettings(sync_seconds_mean=run.plan.limits.get("sync_seconds", 0.0005))
         self.node = run.world.add_node(name, self._boot, zone=zone, disk=disk)
@@ -126,6 +127,7 @@ class Process:
         except (CannotStart, StorageFailed) as error:
             failure = error
             self.may_end |= KMS_FAILURE in str(error)
+            self.may_end |= str(error) == SUPERSEDED and self.region.predecessor is not None
         except Exception as error:  # noqa: BLE001  # No process may end with a traceback.
             failure, self.may_end = error, False
         if not life.dead:
@@ -189,6 +191,11 @@ class Process:
         self.crash(power=True)
         self.region.publish()
 
+    def put_back(self, snapshot):
+        self.is_put_back = True
+        self.crash(power=True)
+        self.node.disk.put_back(snapshot)
+
     def lose_disk(self):
         self.crash()
         self.node.disk.erase()
@@ -196,19 +203,24 @@ class Process:
 
 
 class Region:
-    """One pool, or with `size` 1 a single process. A pool that replaces it is another object."""
+    """One pool, or with `size` 1 a single process. A pool that replaces it is another object.
 
-    def __init__(self, run, name, size, outside, generation=0):
+    One that a recovery makes has a `predecessor`, whose cluster id, gateways and supervisors it
+    takes over. It begins without nodes.
+    """
+
+    def __init__(self, run, name, size, outside, generation=0, predecessor=None):
         self.run, self.name, self.size, self.outside = run, name, size, outside
         self.generation = generation
         self.label = name[:2] + (str(generation + 1) if generation else "")
+        self.predecessor, self.successor = predecessor, None
+        self.cluster_id = predecessor.cluster_id if predecessor else self.label
         self.is_lost = False
         self.kept_seconds = run.plan.limits.get("kept_seconds", DAY)
         self.earlier_owners = set()  # of the pools that had its archive before
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
         self.dead = []  # the nodes that `lose_node` has left as silent members
         self.drains = Counter()  # that were ever asked for, by zone
-        self.recovering = asyncio.Lock()  # One person takes one recovery to its end.
         self.differences = 0  # that were planted for a scrub to find
         self.stalled = []  # the ids of partitions whose Raft messages are lost
         self.observer = None
@@ -219,13 +231,26 @@ class Region:
         if "invariants" in features and "encryption" not in features:
             self.observer = ClusterObserver()
             self.observer.has_regions = True  # Restored items keep their timestamps too.
+        if predecessor:
+            self._take_over()
+        else:
+            self._start_processes()
+
+    def _take_over(self):
+        self.predecessor.successor = self
+        self._processes = self.predecessor.processes("gateway", "supervisor")
+        for each in self._processes:
+            each.region = self
+
+    def _start_processes(self):
+        size, features = self.size, self.run.plan.features
         pool = ["node"] * size + ["gateway", "supervisor"]
         pool += [each for each in ("gateway", "supervisor") if f"second {each}" in features]
         for command in pool if size > 1 else ["local"]:
             self.add(command)
         # `make bench-cost` also runs commits whose pools need no birth.
         if size > 1 and importlib.util.find_spec("stator_node.cli.cluster_init"):
-            run.start(self._give_birth())
+            self.run.start(self._give_birth())
 
     async def _give_birth(self):
         """Run `stator cluster init` until it says that the pool is there."""
@@ -244,8 +269,12 @@ class Region:
         """Run `stator cluster init` once. Raises BirthRefused."""
         from stator_node.cli.cluster_init import initialize
 
-        words = "cluster", "init", f"--cluster-id={self.label}", f"--seeds={self.label}-nodes:7000"
-        return await initialize(commands.parse(list(words)))
+        flags = [f"--{name}={value}" for name, value in self._in_pool.items()]
+        return await initialize(commands.parse(["cluster", "init", *flags]))
+
+    @property
+    def _in_pool(self):
+        return {"cluster-id": self.cluster_id, "seeds": f"{self.cluster_id}-nodes:7000"}
 
     def __repr__(self):
         return self.label
@@ -255,6 +284,8 @@ class Region:
         return sum(each.command == command for each in self._processes)
 
     def add(self, command, zone=None):
+        if self.is_lost:
+            return
         number = self.count_ever(command)
         name = f"{self.label}-{command}{number + 1}"
         self._processes.append(Process(self, command, name, zone or f"z{number % 3 + 1}"))
@@ -263,6 +294,14 @@ class Region:
     def processes(self, *kinds):
         """Return those that are not lost, of these commands or of all."""
         return [it for it in self._processes if not it.is_lost and it.command in (kinds or SERVE)]
+
+    def has(self, process):
+        return process in self._processes
+
+    @property
+    def sources(self):
+        """The predecessor's nodes, which run until the result of the recovery is accepted."""
+        return self.predecessor.processes("node") if self.predecessor else []
 
     @property
     def gateways(self):
@@ -274,10 +313,16 @@ class Region:
         return {each["TableId"]: each for each in answer["DeletedTables"]}
 
     def publish(self):
-        services = self.run.world.network.services
-        services[REGIONS[self.name]] = [each.name for each in self.gateways]
-        for command in ("node", "supervisor"):
-            services[f"{self.label}-{command}s"] = [each.name for each in self.processes(command)]
+        if self.successor:
+            self.successor.publish()
+            return
+        behind_names = {
+            REGIONS[self.name]: self.gateways,
+            f"{self.cluster_id}-nodes": self.sources + self.processes("node"),
+            f"{self.cluster_id}-supervisors": self.processes("supervisor"),
+        }
+        for name, processes in behind_names.items():
+            self.run.world.network.services[name] = [each.name for each in processes]
 
     def flags_of(self, process):
         features, keys = self.run.plan.features, self.outside.key_file
@@ -289,8 +334,7 @@ class Region:
         is_odd = int(process.host.rpartition(".")[2]) % 2 == 1
         is_plain = "plain links" in features or ("some plain links" in features and is_odd)
         everywhere["link-compression"] = is_plain and process.command != "supervisor" and "off"
-        in_pool = {"cluster-id": self.label, "seeds": f"{self.label}-nodes:7000"}
-        in_pool["own-region"] = has_others and self.name
+        in_pool = self._in_pool | {"own-region": has_others and self.name}
         stores = {"folder": process.directory, key_flag: "encryption" in features and keys}
         stores |= {"archive": f"file://{keys.parent}/archive", "archive-keys": keys}
         holds_items = {"ttl-round-seconds": 1, "memory": "512Mi", "disk-reserve": "1Gi"}
@@ -303,7 +347,7 @@ class Region:
             "audit": "audit" in features and "-",
             "audit-data": "audit" in features and "writes,refusals",
         }
-        zone, supervisors = {"zone": process.zone}, f"{self.label}-supervisors:7001"
+        zone, supervisors = {"zone": process.zone}, f"{self.cluster_id}-supervisors:7001"
         controls = {"archive-interval": self.run.plan.limits.get("archive_interval")}
         by_command = {
             "local": stores | holds_items | placed | serves | controls,

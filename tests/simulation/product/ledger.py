@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 
 from simulation.product.client import Refused
 from simulation.product.items import HOT, TWINS, Schema
-from stator_core.engine.quorum_recovery.record import RECOVERIES_KEPT
 
 CLOCK_SECONDS = 1.2  # by which a pool's time may be wrong, as clocks within a second agree
 
@@ -88,43 +87,26 @@ class Fault(Period):
 
 @dataclass(eq=False)
 class Recovery:
-    """A quorum recovery, until its checks have ended. `copies` are those whose histories it ends.
+    """From the loss of a quorum until the result is accepted. `pool` is the one that was hit.
 
-    `since` has what its plan lists, each with the time from which writes may be missing.
+    `whole_until`: the survivors surely have all that was acknowledged before. `settings` has each
+    copy as it was when they began to miss changes.
     """
 
     pool: Any
-    began: float
+    whole_until: float
+    settings: dict[Any, Any]
+    lost: list[Any] = field(default_factory=list)  # nodes
+    lost_at: float = inf
+    sealed_at: float = inf
     ended: float = inf
-    since: dict[str, float] = field(default_factory=dict)
-    copies: list[Any] = field(default_factory=list)
-    unreadable: set[tuple[str, str]] = field(default_factory=set)  # by TableId and item's name
-    still_led: set[tuple[Any, str]] = field(default_factory=set)  # by copy and item's name
-    is_confirmed: bool = False  # A listed partition may regain its majority before that.
-    judged: int = 0  # of `copies`
-    losses: int = 1  # each of which may need a run of the command
-    limit: Any = None  # by which a further loss ends the operator's present work
-
-    def may_repair(self, table, index):
-        """Whether an ACTIVE index may be wrong. One that is filled again must be right."""
-        since = self.since.get(f"{table}/{index}")
-        return table in self.since if since is None else since > -inf
-
-    async def notes(self):
-        client = self.pool.run.client
-        count = sum(it.is_confirmed for it in self.pool.run.recoveries if it.pool is self.pool)
-        while len(shown := (await client.command(self.pool, "status"))["recoveries"]) < min(
-            count, RECOVERIES_KEPT
-        ):
-            await client.wait("the status does not show a recovery")
-        return {name: it for each in shown[-self.losses :] for name, it in each["Notes"].items()}
+    listed: set[str] = field(default_factory=set)  # the names of the tables that its plans replace
 
 
 class Trigger(NamedTuple):
     uuid: str
     position: str
     created_at: float
-    changed_at: float = inf
 
 
 @dataclass
@@ -135,7 +117,6 @@ class Stream:
     view: str
     period: Period
     triggers: list[Trigger] = field(default_factory=list)
-    is_rewound: bool = False  # by a quorum recovery, which may have lost delivered records
 
 
 @dataclass(eq=False)
@@ -147,9 +128,10 @@ class Copy:
     source: Any = None
     asked_at: float = -inf
     serves: bool = False
-    is_lost: bool = False  # or given up
+    opened_at: float = inf  # to clients
+    is_lost: bool = False  # or given up, or replaced by a recovery
     is_leaving: bool = False
-    is_returning: bool = False  # from the request to undelete it, until it is ACTIVE
+    is_returning: bool = False  # from the request to undelete or recover it, until it is ACTIVE
     arn: str = ""
     table_id: str = ""
     streams: dict[str, Stream] = field(default_factory=dict)
@@ -166,6 +148,11 @@ class Copy:
 
     def __repr__(self):
         return f"{self.table.name} in {self.region}"
+
+    @property
+    def is_hit(self):
+        """Whether a disaster has taken it, or its whole Region."""
+        return self.is_lost or self.region.is_lost
 
     def call(self, operation, about=None, **body):
         """It is refused as soon as this copy is lost, or the other one that it is `about`."""
@@ -205,7 +192,7 @@ def indexes_of(described):
 
 @dataclass(eq=False)
 class Kept:
-    """A deleted table, with the indexes and the open streams that it had just before.
+    """A deleted table, with the indexes, open streams and recovery that it had just before.
 
     `undeletion` and `purge` last from the first such request until its answer.
     """
@@ -214,6 +201,7 @@ class Kept:
     deletion: Period
     indexes: set[str]
     streams: list[str]
+    has_recovery: bool
     is_taken: bool = False  # by a step
     may_lack_partitions: bool = False  # Its job ended while pods were silent.
     purge: Period | None = None
@@ -225,7 +213,8 @@ class Kept:
     def of(cls, copy):
         """Call it before the deletion is asked for."""
         streams = [arn for arn, each in copy.streams.items() if each.period.ended == inf]
-        return cls(copy, Period(copy.region.run.now), indexes_of(copy.described), streams)
+        period = Period(copy.region.run.now)
+        return cls(copy, period, indexes_of(copy.described), streams, copy.has_recovery)
 
     def note_gone(self):
         run = self.copy.region.run
@@ -247,7 +236,6 @@ class Table:
     cold: list[str]
     is_strong: bool = False
     has_whole_twins: bool = True  # A restored replica may begin with half of a transaction.
-    known_since: float = -inf  # Its archive may be older than its history after a quorum recovery.
     copies: list[Copy] = field(default_factory=list)
     deleted: list[Copy] = field(default_factory=list)
     writes: dict[str, list[Write]] = field(default_factory=lambda: defaultdict(list))

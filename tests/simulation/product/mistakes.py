@@ -1,6 +1,6 @@
 """Makes Stator delete a sound table, and then undeletes that table.
 
-`test_mistakes.py` runs this module on a copy of the source that lacks the fix of the given name.
+`test_mistakes.py` runs this module on a copy of the source that lacks the fix of that mistake.
 It prints UNDELETED or SPARED if the table ends with every item, and otherwise the run's journal.
 """
 
@@ -13,15 +13,8 @@ from simulation.product import limits
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
 from simulation.product.steps.regions import cut_off, updates
+from simulation.product.stories import INDEXED, KEYS, SMALL_STEPS, Pool
 from simulation.quorum_recovery.recovery_world import item_of
-from simulation.quorum_recovery.test_reconciliation import (
-    INDEXED,
-    KEYS,
-    SMALL_STEPS,
-    SYSTEM,
-    Pool,
-    begin_copy,
-)
 
 UNDELETED, SPARED = "the table is deleted and undeleted", "the table is not deleted"
 MISTAKE_SECONDS = 20
@@ -46,18 +39,6 @@ async def _find_every_item(pool, name):
     await pool.ask("PutItem", name, Item=item_of("later"))
 
 
-async def resume_an_old_job(pool):
-    """The control store goes back to a restore that has long ended, and whose backup is gone."""
-    remove_backup = await begin_copy(pool, "restore")
-    with pool.missed_by_the_survivor_of(SYSTEM):
-        await pool.active("Copy")
-        await _write_what_no_other_copy_has(pool, "Copy")
-        await pool.ask("UpdateTable", "Copy", DeletionProtectionEnabled=True)
-        await remove_backup()
-    assert "Copy" not in await pool.recover()
-    await _find_every_item(pool, "Copy")
-
-
 async def give_up_the_other_copy(pool):
     """A replica is being removed when the only other Region is given up."""
     lost, last = pool.regions
@@ -73,16 +54,10 @@ async def give_up_the_other_copy(pool):
         await _find_every_item(pool, "Music")
 
 
-STORIES = {
-    "old-job-resumes-after-recovery": resume_an_old_job,
-    "giving-up-deletes-last-copy": give_up_the_other_copy,
-}
-
-
-def main(name, *sizes):
+def main(*sizes):
     with tempfile.TemporaryDirectory() as directory, limits.in_force(SMALL_STEPS), undisturbed():
         pool = Pool(Plan(1, (*map(int, sizes),), limits=SMALL_STEPS), Path(directory), False)
-        pool.story = STORIES[name]
+        pool.story = give_up_the_other_copy
         outcome = outcome_of(pool)
     ending = UNDELETED if outcome.counts[UNDELETED] else SPARED
     print("\n".join([*outcome.journal, outcome.failure]) if outcome.failure else ending)

@@ -70,6 +70,7 @@ FEATURES = {
     "services": 0.12,  # Alarms and scaling policies take minutes.
     "teardown": 0.5,
     "damaged survivor": 0.25,
+    "copied volumes": 0.2,
     **dict.fromkeys(quorum.MISSED, 0.25),
     **dict.fromkeys(LARGE, 0.4),
     **dict.fromkeys(tables.VIEWS, 0.2),

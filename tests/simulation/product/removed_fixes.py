@@ -25,14 +25,15 @@ SEEDS_MAX = 40
 # The cheapest plans of each kind.
 POOL = ("few steps", "pool", "no spare nodes", "no regions")
 REGIONS = ("few steps", "one process", "regions", "no three regions")
-SPARE_NODES = ("few steps", "spare nodes", "no regions")
+LOSS = (*POOL, ">lose_two_copies", "no damaged survivor")
+OF_LOST_NODES = (*LOSS, "no copied volumes")
+RECOVERED_WRONG = "a recovered table has a wrong item"
 RESENDING = ("one process", "no regions", "deduplication")
 MISSED_TABLES = (*POOL, "second gateway", ">miss_new_tables")
 PLAIN_PUTS = ("no index", "no index of one key", "no expiring items", "no consumed capacity")
 NO_PERIOD = ("kept_seconds", "kept_seconds=0")
 SLOW_FILL = ("feed_batch_entries", "region_seconds")
 EXPIRES_UNASKED = ("feeds/expiry_sweep.py", "and table.replication.peers:", "and False:")
-RECORD_WINS = ("quorum_recovery/catalog.py", "max([*own, *reported],", "max(own or reported,")
 
 
 class Fix(NamedTuple):
@@ -42,12 +43,6 @@ class Fix(NamedTuple):
     having: tuple[str, ...]
     edits: list[tuple[str, str, str]]
     simulation: str = "product"
-
-
-def _missed(what):
-    every = "job", "backfill", "time to live", "undeletion"
-    others = (f"no missed {it}" for it in every if it != what)
-    return ">lose_two_copies", f"missed {what}", *others
 
 
 FIXES = {
@@ -267,17 +262,6 @@ FIXES = {
             ("membership/incomplete.py", "if was is State.FILLING and", "if False and"),
         ],
     ),
-    "recovery-separates-regions": Fix(
-        "Regions are apart",
-        (
-            *("few steps", "pool", "regions", "no three regions", "no replica", "no lose_region"),
-            *(">lose_two_copies", "lose_two_copies>add_replica@"),
-        ),
-        [
-            ("replicas/memberships.py", "return added / 1000 >", "return False and added >"),
-            RECORD_WINS,
-        ],
-    ),
     "giving-up-deletes-last-copy": Fix(
         "the last copy is deleted",
         (*REGIONS, "remove_replica>lose_region@leaving"),
@@ -343,27 +327,30 @@ FIXES = {
         ("few steps", "one process", "trigger", "outages amid deliveries"),
         [("triggers/attempts.py", "if outcome.problem is None:", "if True:")],
     ),
-    "old-job-resumes-after-recovery": Fix(
-        "CREATING|a job goes on|is not being filled",
-        (*SPARE_NODES, *_missed("job")),
-        [
-            RECORD_WINS,
-            ("supervisor/recoveries.py", "|= _activated(found.tables, view)", "|= {}"),
-            ("jobs/jobs.py", "                reconcile(job, rewind)", "                pass"),
-        ],
+    "recovery-ignores-unapplied-log": Fix(
+        RECOVERED_WRONG,
+        (*OF_LOST_NODES, "missed unlocking"),
+        [("source/logs.py", 'if family in ("items", "transactions"):', "if False:")],
     ),
-    "survivor-expires-by-old-setting": Fix(
-        "a recovered table has a wrong item",
-        (*POOL, "expiring items", *_missed("time to live")),
-        [
-            ("feeds/cluster_expiries.py", "if self.hosted.state.is_unconfirmed or", "if"),
-            ("quorum_recovery/catalog.py", "if expires_by := table.expires_by:", "if False:"),
-        ],
+    "recovery-prefers-older-survivor": Fix(
+        RECOVERED_WRONG,
+        (*LOSS, "copied volumes"),
+        [("quorum_recovery/sources.py", "(-held.logged_until,", "(held.logged_until,")],
     ),
-    "backfill-goes-on-after-recovery": Fix(
-        "an index differs|a check has found damage",
-        (*SPARE_NODES, *_missed("backfill")),
-        [("quorum_recovery/fills.py", "if is_incomplete(each)]", "if False]")],
+    "recovery-rolls-back-committed-lock": Fix(
+        RECOVERED_WRONG,
+        (*OF_LOST_NODES, "missed unlocking", "two partitions"),
+        [("source/replicas.py", "end) if committed else ():", "end) if False else ():")],
+    ),
+    "seal-is-not-durable": Fix(
+        "has lifted a seal",
+        OF_LOST_NODES,
+        [("source/seals.py", '[("meta", SOURCES_KEY, stored)]', "[]")],
+    ),
+    "recovery-keeps-time-to-live": Fix(
+        "a recovered table has a time to live",
+        (*LOSS, "expiring items"),
+        [("quorum_recovery/copies.py", "changed(time_to_live=None, ", "changed(")],
     ),
     "index-is-active-early": Fix(
         "an index differs from its table, for it lacks",

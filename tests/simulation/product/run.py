@@ -122,6 +122,7 @@ class Run(logging.Handler):
         self.has_clients = True
         self.disasters = Disasters(self)
         self.recoveries = []  # from the loss of two copies
+        self.recovering = defaultdict(asyncio.Lock)  # by Region's name: one recovery at a time
         self._limits = {}  # the kinds of the steps under way, by what can end them
         self.faults = []  # the name and the period of each
         self.harms = []  # likewise, of the faults that are only a part of a step
@@ -213,9 +214,15 @@ class Run(logging.Handler):
         if self.has_clients:
             self.start(ask_after_restart(self, process.region))
 
-    def replace(self, lost):
+    def is_replaced(self, region, name, since):
+        """Whether a disaster has taken a table of this name since then, or the whole Region."""
+        own = (each for each in self.recoveries if each.pool is region and each.ended > since)
+        return region.is_lost or any(name in each.listed for each in own)
+
+    def replace(self, lost, *, by_recovery=False):
         """Start an empty pool with the name, the archive and the keys of a lost one."""
-        region = Region(self, lost.name, lost.size, lost.outside, lost.generation + 1)
+        world = lost.name, lost.size, lost.outside, lost.generation + 1
+        region = Region(self, *world, predecessor=lost if by_recovery else None)
         self.regions[self.regions.index(lost)] = region
         for _, period in self.harms:
             if any(each.region is lost for each in period.victims):
@@ -368,7 +375,8 @@ class Run(logging.Handler):
         self.note(f"  {actor}: {record.getMessage()}")
         if loop:
             self._logged_harms.see(loop.node.product, record.getMessage())
-        if record.getMessage().startswith("VolumeRewound:"):  # No step puts a volume back.
+        is_rewound = record.getMessage().startswith("VolumeRewound:")
+        if is_rewound and not loop.node.product.is_put_back:
             self.world.fail(actor, f"a sound volume is taken for a copy: {actor}", None)
         if error and not isinstance(error, StorageFailed):
             self.world.fail(actor, record.getMessage(), error)

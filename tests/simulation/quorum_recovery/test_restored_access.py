@@ -6,8 +6,8 @@ import random
 import pytest
 
 from simulation.deleted_tables.keeping_pool import follow
-from simulation.product.judge.test_rewound import Plain
 from simulation.product.steps import access, backups, lost_regions, quorum, tables
+from simulation.product.stories import Plain
 
 pytestmark = pytest.mark.long
 

@@ -72,8 +72,6 @@ def _reads_are_current(run, copy, name):
     """Any replica may answer for an index, and a fault may have left one behind its leader."""
     if fed_until(run, run.now) > -inf:
         return True
-    if any(it.ended == inf and it.may_repair(copy.table.name, name) for it in run.recoveries):
-        return False  # The recovery's check repairs its indexes.
     groups = {}
     for process in copy.region.processes("node"):
         for it in process.replicas:

@@ -131,8 +131,8 @@ def _explains(name, fault, request, victims, needs_regions):
             fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
         case "longest as JSON":  # One such write with its change record reaches a bound.
             fits, seconds_after = victims and status == 503 and "wait for a disk" in text, 0.0
-        case "no supervisor yet":  # after a quorum recovery
-            fits, seconds_after = victims and "supervisor is unavailable" in text, 0.0
+        case "lost table":  # until its recovery has ended
+            fits = victims and fault.table in request.tables
         case "audit_outage":
             fits = status == 503 and "cannot be put on record" in text
         case "cut_regions":
@@ -149,7 +149,7 @@ def _overlaps(fault, request, seconds_after=RETURN_SECONDS):
 
 
 def _is_needed(process, request):
-    if process.region is not request.gateway.region:
+    if not request.region.has(process):
         return False
     is_control = process.command == "supervisor" and not OF_ITEMS.match(request.operation)
     return process is request.gateway or process.command == "node" or is_control
@@ -157,8 +157,8 @@ def _is_needed(process, request):
 
 def _can_do_without(victims, request):
     """Whether they lie in one zone of the request's pool, and others can take their place."""
-    region = request.gateway.region
-    if request.gateway in victims or any(each.region is not region for each in victims):
+    region = request.region
+    if request.gateway in victims or not all(map(region.has, victims)):
         return False
     has_supervisor = any(each not in victims for each in region.processes("supervisor"))
     return has_supervisor and len({each.zone for each in victims if each.command == "node"}) < 2

@@ -14,7 +14,6 @@ from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Failed
 from simulation.product.deployment import CACHE_PORT
 from simulation.product.items import HOT, SOME_INDEX_KEYS, TWINS
-from simulation.product.judge import rewound
 from simulation.product.judge.history import may_be_locked
 from simulation.product.ledger import CLOCK_SECONDS
 from simulation.product.steps.tables import unfinished
@@ -137,7 +136,7 @@ async def caches_are_equal(run, copy, items):
 
 async def streams_are_equal(run, copy, items):
     """Also the records that triggers have delivered."""
-    table, closed_at = copy.table, rewound.closed_at(copy)
+    table, closed_at = copy.table, copy.gone_at + CLOCK_SECONDS
     names = {_text(table.schema.key(key)): key for key in table.keys}
     values = dict(table.schema.read(each)[:2] for each in items)
 
@@ -150,16 +149,13 @@ async def streams_are_equal(run, copy, items):
     for stream in copy.streams.values():
         shards, all_records = await _read_stream(run, copy.region, stream.arn)
         records = by_key(all_records)
-        whole_from = rewound.last_missed_split(shards) if stream.is_rewound else 0
         for key in table.keys:
             late = [each for each in records[key] if _is_after(each, closed_at)]
             if len(late) > _locks_at(run, copy, key, closed_at):
                 raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}: {late}")
-            kept = [it for it in records[key] if _is_after(it, rewound.emptied_at(copy, key))]
-            if kept != sorted(kept, key=_number_of):
+            if records[key] != sorted(records[key], key=_number_of):
                 raise NotYet(f"a stream's shards are out of order: {key} of {copy}, {shards}")
-            kept = [each for each in kept if _number_of(each) >= whole_from]
-            changes = [_change_of(table.schema, stream.view, each) for each in kept]
+            changes = [_change_of(table.schema, stream.view, each) for each in records[key]]
             writes = _own_writes(copy, key)
             if wrong := fault_of_changes(changes, writes, stream.period, values.get(key, "")):
                 raise NotYet(f"a stream {wrong}: {key} of {copy}, {stream}: {changes} for {writes}")
@@ -168,15 +164,12 @@ async def streams_are_equal(run, copy, items):
             delivered = by_key(copy.region.outside.records[trigger.uuid])
             for key in table.keys:
                 expected, found = _summaries(records[key]), _summaries(delivered[key])
-                if stream.is_rewound:  # The records of lost writes are not taken back.
-                    found = [each for each in found if each in expected]
                 later = [it for it in _own_writes(copy, key) if it.began > trigger.created_at]
                 owed = sum(bool(it.value) and it.ended < stream.period.ended for it in later)
                 wrong = fault_of_deliveries(trigger.position, expected, found, owed)
-                is_whole = stream.period.ended == math.inf and not stream.is_rewound
-                if trigger.position == "EXISTING_ITEMS" and is_whole:
+                if trigger.position == "EXISTING_ITEMS" and ended == math.inf:
                     wrong = wrong or _fault_of_last(found, values.get(key, ""))
-                elif trigger.position == "EXISTING_ITEMS" and not stream.is_rewound and not found:
+                elif trigger.position == "EXISTING_ITEMS" and not found:
                     if _has_had(copy, key, values.get(key), min(trigger.created_at, ended)):
                         wrong = wrong or "skips an existing item"
                 if wrong:
@@ -233,10 +226,7 @@ async def destinations_are_equal(run, copy, items):
     values = dict(copy.table.schema.read(each)[:2] for each in items)
     records = {it["eventID"]: it for it in copy.region.outside.records[copy.destination.arn]}
     changes = defaultdict(list)
-    since = (
-        copy.destination.period.began - CLOCK_SECONDS if copy.destination.is_rewound else -math.inf
-    )
-    for each in sorted((it for it in records.values() if _time_of(it) > since), key=_time_of):
+    for each in sorted(records.values(), key=_time_of):
         old, new = each["dynamodb"].get("OldImage"), each["dynamodb"].get("NewImage")
         change = tuple(image["value"]["S"] if image else "" for image in (old, new))
         changes[(old or new)["name"]["S"]].append(change)

@@ -20,19 +20,10 @@ KMS_SECONDS = 210 / KMS_SPEED  # until a disabled key is told from a throttled o
 STEP_SECONDS = 8  # until all processes agree on the time again
 
 
-async def last_states_outlive_recoveries(scene):
-    run = scene.run
-    for copy in [each for table in run.tables for each in table.deleted if each.has_recovery]:
-        if run.recoveries and deleted.is_kept_whole(copy):
-            await deleted.restore_last_state(scene, copy)
-            run.counts["last state kept"] += 1
-            run.allow_time()
-
-
 async def streams_outlive_their_tables(scene, eventually):
     run = scene.run
     for copy in [each for table in run.tables for each in table.deleted if each.streams]:
-        if deleted.is_lost(copy):
+        if copy.is_hit:
             continue
         await access.try_everywhere(run, copy)
         with contextlib.suppress(Refused):  # A step may have used the name again already.
@@ -45,14 +36,6 @@ async def streams_outlive_their_tables(scene, eventually):
 
 async def _streams_are_whole(run, copy):
     await copies.streams_are_equal(run, copy, [])
-
-
-async def delete_revived(run):
-    """A recovery may bring back a table whose key is gone. It must be possible to delete it."""
-    for copy in [each for region in run.regions for each in region.keyless if run.recoveries]:
-        with contextlib.suppress(Refused):
-            await deleted.delete(copy)
-        run.allow_time()
 
 
 async def lost_keys_do_no_harm(run, eventually):

@@ -13,14 +13,7 @@ from simulation.product.client import Refused
 from simulation.product.judge.copies import NotYet
 from simulation.product.steps.tables import unfinished
 from simulation.promise import PromiseBroken
-from stator_core.engine.quorum_recovery.record_kinds import RECORD_KINDS
-from stator_core.engine.system_partition.records import (
-    SYSTEM_IDENTIFIER,
-    SYSTEM_PARTITION,
-    Section,
-    bounds,
-    name_of,
-)
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.formats import transaction_format
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX
@@ -179,13 +172,6 @@ def _owner_of(family, key):
     return identifier_of(key.partition(b"/")[2] if family == "transactions" else key)
 
 
-async def every_kind_of_record_is_declared(run, region):
-    for process in region.processes("node"):
-        for key, _ in process.store.cursor("items", *bounds(Section.RECORDS)):
-            if (kind := name_of(key).partition(b"/")[0].decode()) not in RECORD_KINDS:
-                raise PromiseBroken(f"no recovery would reconcile a kind of record: {kind}")
-
-
 async def the_pool_is_quiet(run, region):
     """No term and no log grows, but for the supervisor's lease and a strong table's own log."""
 
@@ -210,6 +196,5 @@ CLAUSES = (
     replicas_are_equal,
     nothing_is_left_over,
     nothing_is_left_in_one_process,
-    every_kind_of_record_is_declared,
     the_pool_is_quiet,
 )

@@ -3,7 +3,6 @@
 A new clause is one function in the `CLAUSES` of `copies.py` or `endings.py`.
 """
 
-import ast
 import asyncio
 import itertools
 import re
@@ -37,7 +36,6 @@ async def pass_judgement(scene):
     run.note("the judge begins")
     run.allow_time()
     history.sightings_are_current(run)
-    await deleted.delete_revived(run)
     for region in run.regions:
         await endings.resume_forgotten_triggers(run, region)
         await _eventually(run, endings.tables_are_active, region)
@@ -51,7 +49,6 @@ async def pass_judgement(scene):
         copy.table.saw_all("the final state", copy, items, inf, inf)
         for key in HOT + TWINS:
             await insist(run, copy, scene.chance, "get", key)
-    await deleted.last_states_outlive_recoveries(scene)
     history.sightings_are_current(run)
     history.histories_are_serializable(run)
     for copy in run.copies():
@@ -137,30 +134,8 @@ def _only_damage_is_repaired(run):
     if len(found) > damaged:
         raise PromiseBroken(f"more is repaired than was damaged: {found}")
     found = [line for line in run.journal if "check of table" in line]
-    found = [line for line in found if "CheckUndecided" not in line]  # It must be over by now.
-    if found := [line for line in found if not _follows_from_a_recovery(run, line)]:
+    if found := [line for line in found if "CheckUndecided" not in line]:  # It must be over by now.
         raise PromiseBroken(f"a check has found damage: {found}")
-
-
-def _follows_from_a_recovery(run, line):
-    """Only its own check may repair, and only the indexes that its plan has put in doubt."""
-    parts = re.match(r" *(\S+) .*table (\S+): repaired entries (.*), different items (.*)", line)
-    if parts is None or any(ast.literal_eval(parts[4]).values()):
-        return False
-    during = [each for each in run.recoveries if each.began <= float(parts[1]) <= each.ended]
-    indexes = ast.literal_eval(parts[3])
-    given_up = {table_id for each in run.recoveries for table_id, _ in each.unreadable}
-    # The check of a deleted table waits for its undeletion.
-    for gone in (each for each in run.kept if each.target == parts[2]):
-        copy, name = gone.copy, gone.copy.table.name
-        local = {each["IndexName"] for each in copy.described.get("LocalSecondaryIndexes", ())}
-        if copy.table_id in given_up and local >= set(indexes):
-            return True
-        earlier = (each for each in run.recoveries if each.began <= float(parts[1]))
-        unchecked = [each for each in earlier if gone.deletion.began < each.ended]
-        if all(any(each.may_repair(name, index) for each in unchecked) for index in indexes):
-            return True
-    return all(any(each.may_repair(parts[2], index) for each in during) for index in indexes)
 
 
 async def _exports_add_up(scene):

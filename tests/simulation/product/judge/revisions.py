@@ -7,8 +7,6 @@ from math import inf
 import orjson
 import pytest
 
-from simulation.product.judge.rewound import may_be_forgotten
-from simulation.product.ledger import Period
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition import records
 from stator_core.model.formats.item_format import payload_of
@@ -19,10 +17,7 @@ from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, Cata
 
 
 class ShownStatuses:
-    """No client is told that a table is CREATING after any was told that it is past that.
-
-    The record of ACTIVE is lost like any other that a quorum recovery's plan gives up.
-    """
+    """No client is told that a table is CREATING after any was told that it is past that."""
 
     def __init__(self):
         self._created_by = {}  # by Region and TableId: when an answer has first shown it
@@ -32,11 +27,10 @@ class ShownStatuses:
         if status in ("ACTIVE", "UPDATING"):
             self._created_by.setdefault(key, answered_at)
         elif status == "CREATING" and (since := self._created_by.get(key, inf)) < asked_at:
-            if not may_be_forgotten(region, Period(since, since)):
-                raise PromiseBroken(
-                    f"a table is ACTIVE and then CREATING: {table['TableName']} in {region}, "
-                    f"at {since:.3f} and {asked_at:.3f}"
-                )
+            raise PromiseBroken(
+                f"a table is ACTIVE and then CREATING: {table['TableName']} in {region}, "
+                f"at {since:.3f} and {asked_at:.3f}"
+            )
 
 
 @contextlib.contextmanager

@@ -23,19 +23,6 @@ async def everything_is_deleted(run, regions):
         raise NotYet(f"something is not deleted: {left}")
 
 
-async def _unprotect(call, name):
-    if (await call("DescribeTable", TableName=name))["Table"].get("DeletionProtectionEnabled"):
-        await call("UpdateTable", TableName=name, DeletionProtectionEnabled=False)
-
-
-def _may_stay_protected(run, name):
-    """A job leaves its table protected if it is lost, fails, or begins again twice."""
-    notes = [it for it in run.journal if f"recovery, {name} needs attention" in it]
-    has_failed = any(f"table {name} has failed" in it for it in run.journal)
-    is_lost = any("all its items" in it and "begins again" not in it for it in notes)
-    return is_lost or has_failed or sum("begins again" in it for it in notes) > 1
-
-
 async def _delete_all(run, region):
     """Return what was still there. Strong tables stay, because DeleteTable refuses them."""
     call, off = partial(run.client.call, region), {"PointInTimeRecoveryEnabled": False}
@@ -43,8 +30,6 @@ async def _delete_all(run, region):
     names, backups = (await call("ListTables"))["TableNames"], await _backups(run, region, "USER")
     for name in names:
         with contextlib.suppress(Refused):
-            if run.recoveries and _may_stay_protected(run, name):
-                await _unprotect(call, name)
             await call(
                 "UpdateContinuousBackups", TableName=name, PointInTimeRecoverySpecification=off
             )
@@ -60,7 +45,7 @@ async def _delete_all(run, region):
 
 
 async def the_archive_is_emptied(run, region):
-    """Each SYSTEM backup keeps a timeline. A lost pool's stay too, as do those of a lost quorum."""
+    """Each SYSTEM backup keeps a timeline. A lost pool's stay too, as do a replaced table's."""
     if _is_searched(run, region):
         backups = await _backups(run, region, "SYSTEM")
         await _only_so_many_stay(run, (region, len(backups), _bare_windows(run, region, backups)))
@@ -87,7 +72,9 @@ async def windows_without_backups_end(run, eventually):
 
 
 def _is_searched(run, region):
-    return not region.generation and all(each.pool is not region for each in run.recoveries)
+    return not region.generation and not any(
+        it.pool is region and it.listed for it in run.recoveries
+    )
 
 
 def _bare_windows(run, region, backups):

@@ -31,6 +31,9 @@ class Pool:
     def processes(self, _command):
         return [self.supervisor]
 
+    def has(self, process):
+        return process.region is self
+
 
 HERE, THERE = Pool(), Pool()
 _, B, C = HERE.nodes
@@ -39,7 +42,7 @@ UNREACHED, READING = "Region us-east-1 cannot be reached", "The archive is still
 
 
 def request(began, status=500, operation="PutItem", *, seconds=0.1, table="plain", text=""):
-    return Unserved(HERE.gateway, operation, {table}, began, began + seconds, status, text)
+    return Unserved(HERE, HERE.gateway, operation, {table}, began, began + seconds, status, text)
 
 
 def fault(name, *victims, began=20, ended=40, table=""):

@@ -73,17 +73,12 @@ def test_a_trigger_must_get_what_it_is_owed_in_order(position, right, wrong):
     assert list(filter(is_accepted, right + wrong)) == right
 
 
-class Region:
-    is_lost = False
-    run = SimpleNamespace(recoveries=[])
-
-
 def shown(status, table_id="first"):
     return {"TableName": "Music", "TableId": table_id, "TableStatus": status}
 
 
 def test_only_an_overlapping_request_or_another_table_may_show_creating_after_active():
-    statuses, eu, us = ShownStatuses(), Region(), Region()
+    statuses, eu, us = ShownStatuses(), "eu", "us"
     statuses.saw(eu, shown("ACTIVE"), 1, 3)
     statuses.saw(eu, shown("CREATING"), 2, 4)
     statuses.saw(eu, shown("CREATING", "second"), 5, 6)

@@ -1,4 +1,4 @@
-"""No step puts a volume back, so a node that reports an old copy fails the run."""
+"""A node that reports an old copy fails the run, unless a step has put its volume back."""
 
 import asyncio
 

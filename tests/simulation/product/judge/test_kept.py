@@ -212,4 +212,4 @@ def test_an_encrypted_pool_undeletes_a_table_while_a_zone_crashes():
     outcome = simulate(Plan(1, (3,), features, {}, steps))
 
     assert outcome.failure == ""
-    assert outcome.counts["crash_zone", "undelete_table"] and outcome.counts["Deny undeleted"]
+    assert outcome.counts["crash_zone", "undelete_table"] and outcome.counts["Deny carried over"]

@@ -120,7 +120,7 @@ async def _watch(run, copy, denial, gateway, user):
 
 @contextlib.contextmanager
 def denied_from_the_start(old, new):
-    """Try a deleted table's Deny on the table that it becomes, all through its undeletion."""
+    """Try a table's Deny on the table that it becomes, all through its undeletion or recovery."""
     run, new.is_returning = new.region.run, True
 
     async def keep_trying():
@@ -133,7 +133,7 @@ def denied_from_the_start(old, new):
         new.arn = old.arn.removesuffix(old.table.name) + new.table.name
         new.denial = denial._replace(gateways={*denial.gateways}, requests=_of_table(new))
         run.start(keep_trying())
-        run.counts["Deny undeleted"] += 1
+        run.counts["Deny carried over"] += 1
     try:
         yield
     finally:

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import gzip
-import re
 from functools import partial
 from math import inf
 
@@ -18,7 +17,6 @@ from simulation.product.outside import BUCKET
 from simulation.product.steps import tables
 from simulation.product.steps.kinds import operation
 from simulation.promise import PromiseBroken
-from stator_core.engine.system_partition.records import SYSTEM_NAME
 
 JOB = ("fill", "files", "election", "record", "upload")
 RESTORING = "TableAlreadyExists|TableInUse|BackupInUse"  # answers to a restore that is sent again
@@ -55,7 +53,7 @@ async def window_of(copy):
 
 async def until_restorable(copy):
     while not (window := await window_of(copy)):
-        if not copy.serves:  # A quorum recovery may bring a deleted table back as it once was.
+        if not copy.serves:
             raise Refused(f"{copy} has no clients any more")
         await copy.region.run.client.wait(f"{copy} has no restorable time")
     return window
@@ -79,8 +77,6 @@ async def _restorable_time(scene, copy):
 def saw_state(what, source, found, since, until):
     """Note that these items claim to be the table's state at one instant of the period."""
     table = source.table
-    if since < table.known_since:
-        return
     since = -inf if table.is_strong else since - CLOCK_SECONDS  # Its Region may apply late.
     values = table.saw_all(what, source, found, since, until + CLOCK_SECONDS)
     has_whole_twins = source.region is table.home and table.has_whole_twins
@@ -88,38 +84,26 @@ def saw_state(what, source, found, since, until):
         raise PromiseBroken(f"a transaction is torn in {what}: {source}")
 
 
+def check_not_replaced(copy, since):
+    if copy.region.run.is_replaced(copy.region, copy.table.name, since):
+        raise Refused(f"a disaster has taken {copy}")
+
+
 async def filled(scene, like, region, name):
-    """Like `when_active`, for a table that must be whole unless a recovery says otherwise."""
-    began = scene.run.now
-    copy, found = await when_active(scene, like, region, name)
-    for each in _recoveries_since(region, began):
-        note = (await each.notes()).get(name, "") if name in each.since else ""
-        created_at = copy.described["CreationDateTime"] - EPOCH_SECONDS
-        may_lack_job = each.since.get(SYSTEM_NAME, inf) < created_at + CLOCK_SECONDS
-        is_repeated = re.search("(restore|import) begins again", note)
-        if "all its items" in note and may_lack_job and not is_repeated:
-            raise Refused(f"a quorum recovery has lost its job: {note}")
-        if "items of any age" in note:
-            raise Refused(f"a quorum recovery has lost its items: {note}")
-    return copy, found
-
-
-def _recoveries_since(region, began):
-    return [it for it in region.run.recoveries if it.pool is region and it.ended > began]
-
-
-async def when_active(scene, like, region, name):
     """Wait for a new table with the keys of the table `like`. Returns its copy and its items."""
-    copy = Copy(Table(name, like.schema, region, like.cold), region)
+    copy, began = Copy(Table(name, like.schema, region, like.cold), region), scene.run.now
     scene.run.moments.announce("fill", scene.one_of(region.processes()))
     await tables.until_active(copy)
-    return copy, await copy.scan(ConsistentRead=True)
+    found = await copy.scan(ConsistentRead=True)
+    check_not_replaced(copy, began)
+    return copy, found
 
 
 async def adopt(run, copy, found):
     """Give clients a table that begins with these items."""
     table = copy.table
-    run.tables.append(table)
+    if table not in run.tables:
+        run.tables.append(table)
     for item in found:
         key, value, count = table.schema.read(item)
         expires_at = (second := items.expiry_of(item)) and second - EPOCH_SECONDS
@@ -139,51 +123,40 @@ async def adopt(run, copy, found):
 
 def must_succeed(what, source):
     """A request about a table may be refused only once that table is gone."""
-    return _unless_lost(what, source.region, lambda _: not source.serves)
+    return _unless_lost(what, source.region, (), lambda _: not source.serves)
 
 
-def must_end_well(region, is_excused=lambda _: False):
-    """A job that was accepted must succeed, also if its source is deleted meanwhile."""
-    return _unless_lost("a job", region, is_excused)
+def must_end_well(region, *names, is_excused=lambda _: False):
+    """A job that was accepted must succeed, also if its source is deleted meanwhile.
+
+    `names` are those of the tables that it reads and writes.
+    """
+    return _unless_lost("a job", region, names, is_excused)
 
 
 @contextlib.contextmanager
-def _unless_lost(what, region, is_excused):
+def _unless_lost(what, region, names, is_excused):
     began = region.run.now
     try:
         yield
     except Refused as error:
-        text = str(error)
-        is_lost = region.is_lost or any(  # A recovery may have lost the job's record.
-            "quorum recovery" in text or ("NotFound" in text and SYSTEM_NAME in each.since)
-            for each in _recoveries_since(region, began)
-        )
-        if not (is_lost or is_excused(text)):
+        is_lost = region.is_lost or any(region.run.is_replaced(region, it, began) for it in names)
+        if not (is_lost or is_excused(str(error))):
             raise PromiseBroken(f"{what} has failed: in {region}: {error}") from None
         raise
 
 
-async def _finished(scene, region, describe, member, is_excused=lambda _: False, **arn):
-    """Wait for a job, and return its description. Raises Refused if its failure is excused."""
-    began = scene.run.now
-    with must_end_well(region, is_excused):
+async def _finished(scene, copy, describe, member, is_excused=lambda _: False, **arn):
+    """Wait for a table's job, and return its description. Raises Refused for an excused failure."""
+    with must_end_well(copy.region, copy.table.name, is_excused=is_excused):
         while True:
-            (shown,) = (await scene.client.call(region, describe, **arn)).values()
+            (shown,) = (await scene.client.call(copy.region, describe, **arn)).values()
             status = shown.get("BackupDetails", shown)[member]
             if status in ("COMPLETED", "AVAILABLE"):
                 return shown
             if status in ("FAILED", "CANCELLED", "DELETED"):
                 raise Refused(str(shown))
-            if "BackupArn" in arn and _recoveries_since(region, began):
-                await _check_backup(scene, region, arn["BackupArn"])
             await scene.client.wait(f"{member} is {status}")
-
-
-async def _check_backup(scene, region, arn):
-    """A recovery may lose changes that a backup waits for. The backup then stays CREATING."""
-    for each in (await scene.client.call(region, "StatorDescribeArchive"))["FailedBackups"]:
-        if each["BackupArn"] == arn and "without a gap" in each["Message"]:
-            raise Refused(f"the backup has failed in a quorum recovery: {each}")
 
 
 @operation(causes=(*tables.CHANGE, "upload"), weight=1.5)
@@ -199,20 +172,11 @@ def _overrides(scene):
     return {name: [] for name in names if scene.maybe(0.2)}
 
 
-def _has_lost_its_changes(source, target):
-    """Whether a restore has waited for changes that a quorum recovery then gave up."""
-    run, failure = source.region.run, f"restore of table {target} has failed"
-    is_rewound = any(
-        it.pool is source.region and source.table.name in it.since for it in run.recoveries
-    )
-    return is_rewound and any(failure in it and "without a gap" in it for it in run.journal)
-
-
 @operation(causes=JOB, weight=1.5)
 async def restore_to_a_time(scene):
     source, name = scene.copy(), scene.run.new_table_name()
     body = {"SourceTableName": source.table.name, "TargetTableName": name, "done_if": RESTORING}
-    body |= _overrides(scene)
+    body, began = body | _overrides(scene), scene.run.now
     with must_succeed("a restore", source):
         async with with_recovery(scene, source):
             if scene.maybe():
@@ -220,16 +184,11 @@ async def restore_to_a_time(scene):
             else:
                 since, until, body["UseLatestRestorableTime"] = source.restorable_until, inf, True
             await scene.client.call(source.region, "RestoreTableToPointInTime", **body)
+            check_not_replaced(source, began)  # The name may have meant its next table.
     period = since - EPOCH_SECONDS, min(until - EPOCH_SECONDS, scene.run.now)
-    # After a quorum recovery the latest state is the survivor's, which has a history of its own.
-    is_of_survivor = until == inf and any(
-        it.pool is source.region and source.table.name in it.since and source.is_lost
-        for it in scene.run.recoveries
-    )
-    with must_end_well(source.region, lambda _: _has_lost_its_changes(source, name)):
+    with must_end_well(source.region, source.table.name, name):
         copy, found = await filled(scene, source.table, source.region, name)
-    if not is_of_survivor:
-        saw_state("a restore", source, found, *period)
+    saw_state("a restore", source, found, *period)
     await adopt(scene.run, copy, found)
 
 
@@ -239,8 +198,8 @@ async def back_up_and_restore(scene):
     made = await source.call("CreateBackup", BackupName=name)
     region, until = source.region, scene.run.now
     arn = {"BackupArn": made["BackupDetails"]["BackupArn"]}
-    with must_end_well(region):
-        await _finished(scene, region, "DescribeBackup", "BackupStatus", **arn)
+    with must_end_well(region, source.table.name, name):
+        await _finished(scene, source, "DescribeBackup", "BackupStatus", **arn)
         body = {"TargetTableName": name, "done_if": RESTORING, **arn, **_overrides(scene)}
         await scene.client.call(region, "RestoreTableFromBackup", **body)
         copy, found = await filled(scene, source.table, region, name)
@@ -252,7 +211,7 @@ async def back_up_and_restore(scene):
 
 async def exported(scene, copy, **members):
     """Export a table, and return the rows of the files that the manifest lists."""
-    return await _rows(scene, copy.region, await _begin_export(scene, copy, **members))
+    return await _rows(scene, copy, await _begin_export(scene, copy, **members))
 
 
 async def _begin_export(scene, copy, **members):
@@ -262,11 +221,11 @@ async def _begin_export(scene, copy, **members):
     return made["ExportDescription"]["ExportArn"]
 
 
-async def _rows(scene, region, arn):
-    shown = await _finished(scene, region, "DescribeExport", "ExportStatus", ExportArn=arn)
+async def _rows(scene, copy, arn):
+    shown = await _finished(scene, copy, "DescribeExport", "ExportStatus", ExportArn=arn)
     if "slice_bytes" in scene.run.plan.limits:
         scene.run.allow_time()  # Tiny objects take half a minute to read, and other exports wait.
-    objects = region.outside.store.bucket(BUCKET).objects
+    objects = copy.region.outside.store.bucket(BUCKET).objects
     listing = objects[orjson.loads(objects[shown["ExportManifest"]])["manifestFilesS3Key"]]
     files = [objects[orjson.loads(line)["dataFileS3Key"]] for line in listing.splitlines()]
     rows = [orjson.loads(line) for each in files for line in gzip.decompress(each).splitlines()]
@@ -281,7 +240,7 @@ async def export_table(scene):
         async with with_recovery(scene, copy):
             at, switches = await _restorable_time(scene, copy), copy.recovery_switches
             arn = await _begin_export(scene, copy, ExportTime=at)
-    found = [each["Item"] for each in await _rows(scene, copy.region, arn)]
+    found = [each["Item"] for each in await _rows(scene, copy, arn)]
     saw_state("an export", copy, found, at - EPOCH_SECONDS, at - EPOCH_SECONDS)
     # A new window that began in the same second shows the same earliest time.
     if (window := await window_of(copy)) and window[0] <= at and switches == copy.recovery_switches:
@@ -336,8 +295,7 @@ async def import_through_a_restart(scene):
     name, files = f"{table.schema.read(made[0])[1]}json", outside.store.bucket(BUCKET).objects
     try:
         await scene.until(lambda: outside.withheld[name])
-        # A quorum recovery may lose the listing, and the later file then rightly counts.
-        if outside.withheld[name] and not run.plan.has(["lose_two_copies"]):
+        if outside.withheld[name]:
             files[f"{name}.later"] = b"a row that cannot be read"
             await asyncio.wait([run.begin_step("crash_everything", scene.chance.randrange(10_000))])
     finally:
@@ -348,8 +306,8 @@ async def import_through_a_restart(scene):
 async def _end_import(scene, table, arn, made):
     region = table.home
     scene.run.moments.announce("fill", scene.one_of(region.processes()))
-    await _finished(scene, region, "DescribeImport", "ImportStatus", ImportArn=arn)
-    with must_end_well(region):
+    await _finished(scene, Copy(table, region), "DescribeImport", "ImportStatus", ImportArn=arn)
+    with must_end_well(region, table.name):
         copy, found = await filled(scene, table, region, table.name)
     if sorted(map(table.schema.read, found)) != sorted(map(table.schema.read, made)):
         raise PromiseBroken(f"an import differs from its file: {len(found)} of {len(made)} items")
@@ -374,8 +332,6 @@ async def bulk_put(scene):
     def is_excused(text):
         return "KMS key disabled" in text or ("ResourceNotFound" in text and not copy.serves)
 
-    await _finished(
-        scene, region, "DescribeBulkOperation", "BulkOperationStatus", is_excused, **arn
-    )
+    await _finished(scene, copy, "DescribeBulkOperation", "BulkOperationStatus", is_excused, **arn)
     for each in writes:
         each.ended = scene.run.now

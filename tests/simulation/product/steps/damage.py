@@ -1,14 +1,10 @@
-"""Plants damaged items, and tells which still wait for a repair or may be lost."""
+"""Plants damaged items, and tells which still wait for a repair."""
 
 import contextlib
 
-import orjson
-
-from simulation.product.ledger import Write
 from simulation.promise import PromiseBroken
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
-from stator_core.model.keys.key_format import identifier_of
 from stator_node.interfaces import StorageFailed
 
 COPIES = 3
@@ -34,31 +30,6 @@ def plant(scene, victim, silent_share, states=None):
         victim.region.differences += 1
 
 
-def excuse_unreadable(run, recovery):
-    """Let a recovery delete the planted items of which no node has a sound copy any more.
-
-    A global table must get them back from its other Regions, if one of those is filled.
-    """
-    pool = recovery.pool
-    nodes = [each for each in pool.processes("node") if each.store]
-    held = [it.state.table for each in nodes for it in each.replicas if it.state]
-    shared = {each.table for each in run.copies(lambda it: it.region is not pool)}
-    copies = [it for table in run.tables if table not in shared for it in table.copies]
-    copies += [each for each in recovery.copies if each.table not in shared]
-    ends = [(each, each.deleted_at) for each in copies]
-    ends += [(it.copy, min(it.copy.deleted_at, it.deletion.ended)) for it in run.kept]
-    for key, wrong in run.damage:
-        if _has_valid_checksum(key, wrong) or set(_values(nodes, key)) - {None} != {wrong}:
-            continue
-        ids = {each.table_id for each in held if each.identifier == identifier_of(key)}
-        name = orjson.loads(wrong[item_format.HEADER_BYTES :]).get("name", {}).get("S")
-        recovery.unreadable |= {(each, name) for each in ids}
-        for copy, deleted_at in ends:
-            if copy.region is pool and copy.table_id in ids and name:
-                copy.table.writes[name].append(Write("", pool, min(run.now, deleted_at)))
-                run.counts["unreadable item excused"] += 1
-
-
 def durable_items(process, state):
     with contextlib.suppress(StorageFailed):
         process.store.sync()
@@ -78,12 +49,6 @@ def sound_items_stay(run, held, behind, damaged):
                 if behind.store.get(key) != stored:
                     raise PromiseBroken(f"a damaged replica costs {behind} a sound item: {key}")
                 run.counts["sound item outlasts a damaged leader"] += 1
-
-
-def _values(nodes, key):
-    for each in nodes:
-        with contextlib.suppress(StorageFailed):
-            yield each.store.get(key)
 
 
 def awaits_repair(damage, stores):

@@ -4,9 +4,9 @@ import asyncio
 import contextlib
 
 from simulation.product.client import Failed, Refused
-from simulation.product.judge import active_indexes, rewound
+from simulation.product.judge import active_indexes
 from simulation.product.judge.availability import OF_ONE_ZONE, OF_THE_STORE
-from simulation.product.ledger import Copy, Kept, Period
+from simulation.product.ledger import Copy, Kept
 from simulation.product.steps import access, backups, tables
 from simulation.product.steps.kinds import fault, operation
 from simulation.product.steps.regions import updates
@@ -40,7 +40,7 @@ async def delete(copy):
 async def _until_backed_up(run, copy):
     """A restore waits only three seconds for the SYSTEM backup, which a slow store may outlast."""
     asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
-    while is_kept_whole(copy) and run.now < copy.gone_at + LAST_BACKUP_SECONDS:
+    while not copy.is_hit and run.now < copy.gone_at + LAST_BACKUP_SECONDS:
         listed = (await run.client.call(copy.region, "ListBackups", **asked))["BackupSummaries"]
         if copy.table_id in (it["TableId"] for it in listed if it["BackupStatus"] == "AVAILABLE"):
             return
@@ -71,24 +71,14 @@ async def restored_by_name(scene, source):
     return (await backups.filled(scene, source.table, source.region, name))[1]
 
 
-def is_lost(copy):
-    return copy.is_lost or copy.region.is_lost
-
-
-def is_kept_whole(copy):
-    """Whether its last state must be restorable: no recovery has gone back into its deletion."""
-    deletion = Period(copy.deleted_at, copy.gone_at)
-    return not is_lost(copy) and not rewound.may_be_forgotten(copy.region, deletion)
-
-
 async def restore_last_state(scene, copy):
     try:
         found = await restored_by_name(scene, copy)
     except Refused as error:
-        if is_kept_whole(copy):
+        if not copy.is_hit:
             raise PromiseBroken(f"a deleted table is not restored: {error}") from None
         raise
-    if is_kept_whole(copy):
+    if not copy.is_hit:
         backups.saw_state("a deleted table", copy, found, copy.deleted_at, copy.gone_at)
 
 
@@ -135,7 +125,7 @@ async def _check_last_backup(run, copy):
     """The restore has waited for it, and no step has purged or undeleted the table yet."""
     asked = {"TableName": copy.table.name, "BackupType": "SYSTEM"}
     listed = (await run.client.call(copy.region, "ListBackups", **asked))["BackupSummaries"]
-    if is_kept_whole(copy) and all(each["TableId"] != copy.table_id for each in listed):
+    if not copy.is_hit and all(each["TableId"] != copy.table_id for each in listed):
         raise PromiseBroken(f"a deleted table has no SYSTEM backup: {copy}")
 
 

@@ -1,8 +1,8 @@
 """What disasters mean for global tables, whose clients go on in every Region that is not hit.
 
 A Region that is lost or given up has a procedure whose every answer is known, in `lost_regions.py`.
-After a quorum recovery, or once a second disaster begins, nobody knows what a Region has missed.
-The operator then drops that procedure wherever it is, and does what each status advises.
+Once a second disaster begins, nobody knows what a Region has missed. The operator then drops that
+procedure wherever it is, and does what each status advises, as also at the end of a recovery.
 Afterwards each table is replicated again, or a status says why not.
 """
 
@@ -15,7 +15,6 @@ from math import inf
 
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.client import Refused
-from simulation.product.judge import rewound
 from simulation.product.ledger import CLOCK_SECONDS, Copy
 from simulation.product.steps import lost_regions, strong_tables, tables
 from simulation.product.steps.regions import is_deleted, replication_of
@@ -23,14 +22,14 @@ from simulation.promise import PromiseBroken
 
 OF_REPLICAS = {"add_replica", "remove_replica", "compare_regions", "pause_replication"}
 OF_REPLICAS |= {"add_two_replicas", "switch_time_to_live_apart"}
-EXCHANGE_SECONDS = 5.0  # for the few messages by which a table rejoins
+EXCHANGE_SECONDS = 5.0  # for the few messages by which Regions find a difference
 PATIENCE_SECONDS = 10.0  # with a Region that has a disaster of its own
 WHY_APART = "GivenUp|NotDeleted|Incomplete"
 AFTER_GIVING_UP = "OnlyFullCopy|has given up all Regions"
 
 
 @contextlib.asynccontextmanager
-async def until_superseded(owner):
+async def _until_superseded(owner):
     """End the block quietly when somebody makes `owner.limit` expire."""
     try:
         async with asyncio.timeout(None) as limit:
@@ -58,7 +57,6 @@ class Disasters:
         self.strong = {}  # the strong tables that are to end, each with whether it was at rest
         self._regions = []
         self._shared = defaultdict(list)  # by table: the Regions in which a replica was hit
-        self._since = {}  # by pool and table name: from when on writes may be missing
         self.unreachable = []  # the Regions that are given up although they live
         self._given_up = set()  # a table's name, the Region that was asked, and the other one
 
@@ -82,13 +80,13 @@ class Disasters:
         finally:
             self._scenes.remove(scene)
         if not self._scenes:
-            async with until_superseded(self):
+            async with _until_superseded(self):
                 await self._put_in_order(scene)
 
     async def while_alone(self, procedure, *arguments):
         """Take a part of the procedure for a single disaster, for as long as there is no other."""
         if not self.follows_statuses:
-            async with until_superseded(self):
+            async with _until_superseded(self):
                 await procedure(*arguments)
 
     def lost_replicas(self, table):
@@ -114,26 +112,6 @@ class Disasters:
     def take_strong_tables(self):
         self.strong |= strong_tables.take_over(self._run)
 
-    def rewind(self, pool, since, *, with_records):
-        """Keep clients away from the replicas that a recovery takes back, as the manual demands.
-
-        `since` has the tables that its plan lists. Return whether clients have lost a replica.
-        """
-        if len(self._run.regions) == 1:
-            return False
-        self.follows_statuses, had_clients = True, False
-        self._since |= {(pool, name): at for name, at in since.items()}
-        self._note_shared(pool)
-        self.take_strong_tables()
-        for table in (*self._shared, *self.strong):
-            for copy in table.copies if with_records or table.name in since else ():
-                if copy.region is pool:
-                    had_clients |= not copy.is_lost
-                    copy.serves, copy.has_recovery, copy.is_lost = False, False, True
-                elif copy.source is pool and not copy.serves and table.name in since:
-                    copy.source = None  # The rest of its fill comes from what is recovered.
-        return had_clients
-
     async def give_up(self, *lost):
         """Ask each other Region that answers in time, unless `while_alone` has done so."""
         for region in list(self._run.regions) if self.follows_statuses else ():
@@ -142,18 +120,6 @@ class Disasters:
                     for shown in () if region in lost else await self._statuses(region):
                         for each in lost if shown.get("Consistency") != "STRONG" else ():
                             await self._steer(region, shown, "GIVE_UP", each.name)
-
-    async def release_restored_tables(self, region):
-        """They wait for the other Regions. Give up one that stays silent, or still claims them."""
-        patient_until = self._run.now + PATIENCE_SECONDS
-        while len(self._run.regions) > 1:
-            waiting = [it for it in await self._statuses(region) if "takes no writes" in str(it)]
-            if not waiting:
-                return
-            for shown in waiting if self._run.now > patient_until else ():
-                for other in re.findall(r"give-up (\S+) --table", str(shown)):
-                    await self._steer(region, shown, "GIVE_UP", other)
-            await self._run.client.wait(f"restored tables are not released: {waiting}")
 
     async def _statuses(self, region):
         if len(self._run.regions) == 1:  # Its refusal would end the step before anything is judged.
@@ -192,22 +158,17 @@ class Disasters:
                 del self.strong[table]
             self._run.allow_time()
             found = await self._read_at_rest()
-            recovered = {it.table_id: it for table in found for it in table.copies if it.is_lost}
             members = [it for table, shown in found.items() for it in self._judge(table, shown)]
             for each in members:
                 if not each.serves:
                     with contextlib.suppress(Refused):  # A new step may have removed it.
                         await tables.open_to_clients(each)
-                        if old := recovered.get(each.table_id):
-                            rewound.carry_over(old, each)
             await self._add_replicas_again(scene)
         self._reset()
 
     async def _end_strong_table(self, scene, table):
         run, (pool, *others) = self._run, self._regions
         if not others:
-            if self.strong[table] and (pool, table.name) in self._since and not pool.is_lost:
-                await _until_log_is_lost(Copy(table, pool))
             await strong_tables.keep_one_replica(scene, table, pool, is_at_rest=False)
             if not pool.is_lost:  # Its replacement has been freed with the other Regions.
                 await strong_tables.until_freed(Copy(table, pool), is_at_rest=False)
@@ -332,16 +293,14 @@ class Disasters:
 
     def _excuse_losses(self, table, members):
         """A write must survive if a sound replica has taken it, or was filled with it."""
-        sound, regions = [it for it in members if it.serves], [it.region for it in members]
+        sound = [each for each in members if each.serves]
         for write, of_key in ((it, writes) for writes in table.writes.values() for it in writes):
             is_taken = any(it.region is write.region and it.asked_at < write.began for it in sound)
             gone_at = min((it.began for it in of_key if _may_delete(it, write)), default=inf)
             filled = (each for each in sound if each.source is write.region)
             is_copied = any(write.ended < it.asked_at and _made_at(it) < gone_at for it in filled)
-            is_old = write.ended < self._since.get((write.region, table.name), -inf)
-            is_old &= write.region in regions or self._has_hit_one_for_good()
             # A deletion in a plain table leaves no tombstone, so its item may come back.
-            write.may_be_lost |= not (is_taken or is_old or (is_copied and write.value))
+            write.may_be_lost |= not (is_taken or (is_copied and write.value))
         for each in members:
             each.source = None
         if all(each.region is not table.home for each in sound):
@@ -395,10 +354,3 @@ def _is_settled(shown):
         and each.get("Trouble", {}).get("Reason") in (None, "ClockSkew")
         for each in shown["Regions"]
     )
-
-
-async def _until_log_is_lost(copy):
-    while (shown := await replication_of(copy))["State"] != "ABSENT":
-        if shown.get("Trouble", {}).get("Reason") == "LogLost":
-            return
-        await copy.region.run.client.wait(f"a recovered strong table names no cause: {shown}")

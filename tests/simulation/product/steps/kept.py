@@ -8,7 +8,6 @@ from functools import partial
 from simulation.product.client import Refused
 from simulation.product.judge import availability
 from simulation.product.judge import kept as clauses
-from simulation.product.judge.rewound import may_be_forgotten, plans_since
 from simulation.product.ledger import Copy, Kept, Period, Table, Write
 from simulation.product.steps import access, backups, deleted, regions, tables
 from simulation.product.steps.kinds import operation
@@ -22,7 +21,7 @@ OF_MACHINES |= {"split", "drain", "transfer_leader", "rotate_keys", "hurry_maint
 
 
 def _available(run):
-    return [it for it in run.kept if not (it.is_taken or it.purge or it.copy.region.is_lost)]
+    return [it for it in run.kept if not (it.is_taken or it.purge or it.copy.is_hit)]
 
 
 async def _cancel_import(scene):
@@ -138,8 +137,7 @@ async def meet_namesake(scene, kept, name):
 
 async def _until_back(scene, kept, new):
     """Return its items. Once the request is accepted, only a disaster may keep the table away."""
-    is_accepted, attempt = False, Period(scene.run.now)
-    kept.undeletion = kept.undeletion or Period(scene.run.now)
+    is_accepted, kept.undeletion = False, kept.undeletion or Period(scene.run.now)
     try:
         _announce(scene, "undeletion", new.region)
         passing = "Bring that key back" + ("" if kept.may_lack_partitions else "|only in part")
@@ -148,24 +146,17 @@ async def _until_back(scene, kept, new):
         _announce(scene, "return", new.region)
         await tables.until_active(new)
         found = await new.scan(ConsistentRead=True)
+        backups.check_not_replaced(new, kept.undeletion.began)
         await clauses.settings_are_right(kept, new)
     except Refused as error:
-        # A recovery may also bring back the namesake that was deleted before an earlier attempt.
-        doubted = Period(kept.undeletion.began) if "InUse" in str(error) else attempt
-        is_owed = is_accepted or clauses.must_be_kept(kept)
-        is_owed &= not ("lost all replicas" in str(error) and clauses.has_lost_a_range(kept))
-        is_owed &= "only in part" not in str(error)
-        # Its survivor serves by an older description until the supervisor has sent the new one.
-        is_recovered = any(kept.target in it for it in plans_since(new.region, scene.run.now))
-        is_owed &= not (is_recovered and "ResourceNotFound" in str(error))
-        if is_owed and not may_be_forgotten(new.region, doubted):
+        is_owed = (is_accepted or clauses.must_be_kept(kept)) and "only in part" not in str(error)
+        if is_owed and not scene.run.is_replaced(new.region, kept.target, kept.undeletion.began):
             raise PromiseBroken(f"a kept table does not come back: {kept.copy}: {error}") from None
         raise
     return found
 
 
 async def bring_back(scene, kept):
-    """An undeletion that a recovery has interrupted or lost is repeated with the same name."""
     run, old = scene.run, kept.copy
     kept.target = kept.target or await _new_name(scene, kept)
     run.note(f"{old} is to be undeleted as {kept.target}")
@@ -174,7 +165,7 @@ async def bring_back(scene, kept):
         found = await _until_back(scene, kept, new)
     clauses.items_are_back(kept, found)
     await access.deny_new_stream(scene, kept, new)
-    new.has_recovery = old.has_recovery and not may_be_forgotten(old.region, kept.deletion)
+    new.has_recovery = old.has_recovery
     await backups.adopt(run, new, found)
     run.focus = kept.became = new
     run.counts[f"undeleted under {'its' if kept.target == old.table.name else 'another'} name"] += 1
@@ -183,9 +174,9 @@ async def bring_back(scene, kept):
 
 
 async def bring_back_the_rest(scene):
-    """The judge ends each undeletion, and takes half of the other tables: all after a recovery."""
+    """The judge ends each undeletion, and takes half of the other tables."""
     for kept in _available(scene.run):
-        if kept.undeletion or scene.run.recoveries or scene.maybe():
+        if kept.undeletion or scene.maybe():
             with contextlib.suppress(Refused):
                 await bring_back(scene, kept)
             scene.run.allow_time()
@@ -219,4 +210,4 @@ async def purge_table(scene):
                 raise PromiseBroken(f"a kept table is not purged: {kept.copy}: {error}") from None
             raise
         purge.ended = run.now
-        await _must_refuse(kept, "a purge", "ResourceNotFound", lambda: not region.is_lost)
+        await _must_refuse(kept, "a purge", "ResourceNotFound", lambda: not kept.copy.is_hit)

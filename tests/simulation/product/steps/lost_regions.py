@@ -54,12 +54,12 @@ async def lose_pools(scene, *lost, begins_twice=False):
             for each in region.processes():
                 each.lose()
         for copy in copies:
-            _forget(copy)
+            forget(copy)
         await scene.a_while()
         eventual = [each for each in copies if not each.table.is_strong]
         await disasters.while_alone(_give_up_for_good, scene, lost, eventual)
         await disasters.give_up(*lost)
-        replaced = {each: _replace(run, each) for each in lost}
+        replaced = {each: replace_pool(run, each) for each in lost}
         for old, region in replaced.items():
             run.allow_time()
             own = {each.table.name: each for each in served if each.region is old}
@@ -91,8 +91,9 @@ async def _give_up_for_good(scene, lost, eventual):
     await _give_up_the_rest(scene, lost)
 
 
-def _replace(run, lost):
-    region, names = run.replace(lost), lost.outside.store.archive.objects
+def replace_pool(run, lost, *, by_recovery=False):
+    region = run.replace(lost, by_recovery=by_recovery)
+    names = lost.outside.store.archive.objects
     region.earlier_owners = {
         it.split("/")[1] for it in names if it.startswith((RECORDS, TIMELINES))
     }
@@ -108,7 +109,7 @@ async def _give_up_the_rest(scene, lost):
             await scene.client.call(survivor, "StatorUpdateReplication", **body)
 
 
-def _forget(copy):
+def forget(copy):
     """Of a lost replica's writes, only those must survive from which all others were filled."""
     table, copy.serves, copy.is_lost = copy.table, False, True
     copy.region.run.disasters.note_loss(copy)
@@ -223,8 +224,7 @@ async def _restore_pool(scene, lost, region, served):
         has_ended.set()
     if shown["Status"] == "FAILED":
         raise Refused(f"a pool is not restored: {shown}")
-    run, restored = scene.run, []
-    await run.disasters.release_restored_tables(region)
+    run, restored, began = scene.run, [], scene.run.now
     for each in shown["Tables"]:
         if source := served.get(name := each["TableName"]):
             copy, found = await backups.filled(scene, source.table, region, name)
@@ -234,23 +234,21 @@ async def _restore_pool(scene, lost, region, served):
                 at = each["RestoreDateTime"] - EPOCH_SECONDS
                 backups.saw_state("a restored pool", source, found, at, at)
     for name, at in promised.items():
-        await _restore_what_was_shown(scene, region, served[name], at)
+        await restore_what_was_shown(scene, region, served[name], at)
     for copy, found in restored:
-        is_listed = any(copy.table.name in it.since for it in run.recoveries if it.pool is region)
-        if not (served[copy.table.name].table.copies or is_listed):
+        is_replaced = run.is_replaced(region, copy.table.name, began)
+        if not (served[copy.table.name].table.copies or is_replaced):
             await backups.adopt(run, copy, found)
 
 
 async def _judge_denial(source, region, shown):
     """A Deny from before the restored instant holds."""
-    run, instant = region.run, shown["RestoreDateTime"] - EPOCH_SECONDS
-    has_recovered = any(each.pool is source.region for each in run.recoveries)
-    if source.denial and not has_recovered:
-        if max(source.denial.made_at, source.asked_at) + backups.CLOCK_SECONDS < instant:
-            await access.demand_of_restored(region, source)
+    instant = shown["RestoreDateTime"] - EPOCH_SECONDS - backups.CLOCK_SECONDS
+    if source.denial and max(source.denial.made_at, source.opened_at) < instant:
+        await access.demand_of_restored(region, source)
 
 
-async def _restore_what_was_shown(scene, region, source, at):
+async def restore_what_was_shown(scene, region, source, at):
     name = scene.run.new_table_name()
     body = {"SourceTableName": source.table.name, "SourceTableId": source.table_id}
     body |= {"TargetTableName": name, "RestoreDateTime": at, "ClientToken": name}
@@ -302,6 +300,23 @@ async def join_again(scene, table, region):
         return await replicate(scene, survivor, region)
 
 
+async def refill(scene, table, region):
+    """The other Regions must report a lost replica, and one request must replace it."""
+    survivors = list(table.copies)
+    for each in survivors:
+        while "ReplicaMissing" not in str(shown := await replication_of(each)):
+            if survivors != table.copies or not all(it.serves for it in survivors):
+                return
+            await scene.client.wait(f"a lost replica is not reported: {each}: {shown}")
+    with contextlib.suppress(Refused):  # The Region may have missed that the table became global.
+        await tables.when_free(Copy(table, region), "DeleteTable")
+    await tables.until_gone(Copy(table, region))
+    if survivors == table.copies and all(each.serves for each in survivors):
+        with backups.must_succeed("a refill", source := scene.one_of(survivors)):
+            await replicate(scene, source, region)
+        scene.run.counts["replica refilled"] += 1
+
+
 @contextlib.contextmanager
 def _unreachable(scene, region):
     """The Region is down, or it is cut off and goes on serving its clients."""
@@ -340,7 +355,7 @@ async def _give_up_for_now(scene, region, given_up):
     for copy in [each for each in eventual if each.region is region]:
         await _until_acquainted(scene, copy.table, without=copy)
         if await _is_known_elsewhere(copy):
-            _forget(copy)
+            forget(copy)
             given_up[copy] = [await _give_up(it, region) for it in list(copy.table.copies)]
     for table, is_at_rest in list(scene.run.disasters.strong.items()):
         await strong_tables.keep_one_replica(scene, table, region, is_at_rest=is_at_rest)
@@ -442,7 +457,7 @@ async def give_up_all_others(scene):
 async def _go_on_alone(scene, copy):
     run, table, region = scene.run, copy.table, copy.region
     with cut_off(run, region):
-        _forget(copy)
+        forget(copy)
         await asyncio.sleep(SILENT_SECONDS)  # Else the first command could arrive after the cut.
         for other in list(table.copies):
             body = {"Action": "GIVE_UP", "RegionName": other.region.name, "done_if": "has no"}

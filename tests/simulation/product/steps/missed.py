@@ -7,6 +7,7 @@ what happens while the survivor is down. A plan has each as a feature.
 import asyncio
 from functools import partial
 
+from simulation.product.items import TWINS
 from simulation.product.steps import backups, tables
 from simulation.product.workload import insist
 from stator_core.engine.system_partition.records import SYSTEM_NAME
@@ -77,27 +78,11 @@ async def _end_of_a_kept_table(scene, pool):
     return SYSTEM_NAME if scene.maybe() else name, partial(take, kind)
 
 
-async def _change_tags(scene, copy):
-    """Make more changes than a later Deny needs, so that their count stays ahead of it."""
-    for value in "abc":
-        tags = [{"Key": "missed", "Value": value}]
-        await scene.client.call(copy.region, "TagResource", ResourceArn=copy.arn, Tags=tags)
-    await asyncio.sleep(3)  # Gateways hear of them.
-
-
-async def _tags_of_a_stalled_table(scene, pool):
-    """Gateways get the tags from the supervisor. Its copy is lost, so only they remember them."""
-    copy = scene.copy(lambda it: it.region is pool)
-
-    async def change():
-        scene.run.begin_step("stall_partition", scene.chance.randrange(10_000))
-        await asyncio.sleep(4)
-        await asyncio.wait([scene.run.start(_change_tags(scene, copy))], timeout=5)
-        with scene.run.harm("crash", supervisors := pool.processes("supervisor")):
-            for each in supervisors:
-                each.lose_disk()
-
-    return SYSTEM_NAME, change
+async def _end_of_a_transaction(scene, pool):
+    """It is answered, and the survivor goes down while its locks still stand."""
+    copy = scene.copy(lambda it: it.region is pool is it.table.home and not it.table.is_strong)
+    await insist(scene.run, copy, scene.chance, "transact_write", [*TWINS, *copy.table.cold[:8]])
+    return copy.table.name, partial(asyncio.sleep, scene.one_of((0, 0, 0.5)))
 
 
 MISSED = {
@@ -105,5 +90,5 @@ MISSED = {
     "missed backfill": _end_of_a_backfill,
     "missed time to live": _end_of_time_to_live,
     "missed undeletion": _end_of_a_kept_table,
-    "missed tags": _tags_of_a_stalled_table,
+    "missed unlocking": _end_of_a_transaction,
 }

@@ -1,309 +1,360 @@
-"""The manual's procedure for two lost copies. All other steps go on before, during and after it.
+"""The manual's procedure for a lost quorum. All other steps go on before, during and after it.
 
-Only the tables that the plan lists begin new histories. Every other is judged as if nothing had
-happened, apart from the records that the control store may have lost.
+A recovery is a restore. Each table that it copies is lost to the ledger, and another takes its
+place. If it copies the whole pool, that is lost, and another Region object takes its place.
 """
 
 import asyncio
 import contextlib
+import itertools
+from collections import defaultdict
+from dataclasses import replace
 from functools import partial
 from math import inf
 
-import orjson
-
-from simulation.machines.clocks import EPOCH_SECONDS
-from simulation.product import items
 from simulation.product.client import Refused
-from simulation.product.judge import active_indexes, history, rewound
-from simulation.product.judge.rewound import DOUBTFUL_SECONDS
-from simulation.product.ledger import Copy, Recovery
-from simulation.product.steps import backups, damage, faults, lost_regions
-from simulation.product.steps.disasters import until_superseded
+from simulation.product.deployment import DAY
+from simulation.product.judge import recovered
+from simulation.product.judge.kept import must_be_kept, settings_are_right
+from simulation.product.ledger import Copy, Kept, Period, Recovery, Table
+from simulation.product.steps import access, backups, faults, lost_regions, tables
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
+from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
-from stator_core.engine.quorum_recovery.fills import NO_PARTITIONS
-from stator_core.engine.quorum_recovery.record import OF_DELETED
 from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
-from stator_core.model.keys.keys import hash_place
-from stator_node.engine.cluster_client.view import SUPERVISORS
 
-REQUEST_SECONDS = 10.0  # until requests from before the recovery have ended
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
-UNSUPERVISED_SECONDS = 10.0
-# These steps wait for a record, which the control store may have lost.
-OF_RECORDS = (
-    "scale_automatically",
-    "scale_by_policy",
-    "raise_alarm",
-    "use_session",
-    "change_destination",
-    "change_trigger",
-    "regroup_amid_a_call",
-    "split_after_a_streams_end",
-    "deny",
-    "deny_stream",
-    "destroy_key",
-    "delete_table",
-    "end_stream_amid_locks",
-    "delete_primary_amid_locks",
-    "undelete_table",
-    "purge_table",
-    "race_on_one_name",
-)
+SNAPSHOT_SECONDS = 3.0  # between those of two zones, so that they do not pass for one instant
+CANCEL_SECONDS = (0, 0.3, 1, 3)
+WRITE_SECONDS = 0.3
 
 
 @fault("pool", causes=("election", "record", "description", "snapshot"), weight=2.5)
 async def lose_two_copies(scene):
-    """The third copy is down for a while before, and misses the steps of that time.
-
-    Half of the further losses in a pool come amid its recovery. The others come after it, because
-    the pool seldom survives the first kind.
-    """
-    run, pool = scene.run, scene.pool()
-    is_amid = pool.recovering.locked() and scene.maybe()
-    async with contextlib.nullcontext() if is_amid else pool.recovering:
-        name, meanwhile = None, partial(asyncio.sleep, scene.one_of(BEHIND_SECONDS))
-        if not scene.target and (missed := [it for it in MISSED if it in run.plan.features]):
-            name, meanwhile = await MISSED[scene.one_of(missed)](scene, pool)
-        pool.has_lost_a_copy = True
-        behind, *lost = _holders(scene, pool, name)
-        if "damaged survivor" in run.plan.features:
-            faults.damage_if_spare(scene, behind)
-        with run.harm("crash", [behind]), behind.down(power=scene.maybe()):
-            await meanwhile()
-            _lose(scene, pool, lost)
-        run.note(f"{lost} are lost, and {behind} was behind")
-        async with _taking_charge(run, pool) as recovery:
-            async with run.disasters.hitting(scene, pool):
-                await _recover(scene, recovery)
-            if recovery.since and not pool.is_lost:
-                run.allow_time()
-                await _take_stock(scene, recovery)
+    """Two nodes of a partition are lost, or all volumes are put back from copies."""
+    run, name = scene.run, scene.pool().name
+    async with run.recovering[name]:
+        pool = scene.region(lambda it: it.name == name)
+        is_copied = run.plan.has(("copied volumes", "no regions")) and scene.maybe(0.7)
+        recovery = await (_put_volumes_back if is_copied else _lose_nodes)(scene, pool)
+        run.recoveries.append(recovery)
+        async with run.disasters.hitting(scene, pool):
+            await _Person(scene, recovery).recover()
 
 
-@contextlib.asynccontextmanager
-async def _taking_charge(run, pool):
-    """Yield a new recovery, or the one under way, whose procedure then begins again."""
-    if recovery := next((it for it in run.recoveries if it.pool is pool and it.limit), None):
-        run.counts["loss amid a recovery"] += 1
-        recovery.losses += 1
-        recovery.limit.reschedule(0)
-    else:
-        run.recoveries.append(recovery := Recovery(pool, run.now))
-    async with until_superseded(recovery):
-        yield recovery
+def _about_to_miss(pool, survivors):
+    """Return a recovery whose survivors miss what happens from now on."""
+    run, committed = pool.run, defaultdict(int)
+    for each in (it for node in pool.processes("node") for it in node.replicas):
+        committed[each.partition_id] = max(committed[each.partition_id], each.raft.commit_index)
+    held = [it for node in survivors for it in node.replicas]
+    is_level = all(it.raft.state.log.persisted >= committed[it.partition_id] for it in held)
+    if not (is_level and all(each.engine for each in pool.processes("node"))):
+        return Recovery(pool, -inf, {})
+    known = [*map(Kept.of, run.copies()), *run.kept]
+    return Recovery(pool, run.now, {each.copy: each for each in known})
+
+
+async def _lose_nodes(scene, pool):
+    """The third copy is down for a while before, and misses the steps of that time."""
+    run = scene.run
+    name, meanwhile = None, partial(asyncio.sleep, scene.one_of(BEHIND_SECONDS))
+    if not scene.target and (missed := [it for it in MISSED if it in run.plan.features]):
+        name, meanwhile = await MISSED[scene.one_of(missed)](scene, pool)
+    pool.has_lost_a_copy = True
+    behind, *lost = _holders(scene, pool, name)
+    if "damaged survivor" in run.plan.features:
+        faults.damage_if_spare(scene, behind)
+    recovery = _about_to_miss(pool, [it for it in pool.processes("node") if it not in lost])
+    with run.harm("crash", [behind]), behind.down(power=scene.maybe()):
+        await meanwhile()
+        if pool.is_lost:
+            raise Refused("the Region is lost")
+        with run.harm("lose_node", lost):
+            for each in lost:
+                each.lose()
+    run.note(f"{lost} are lost, and {behind} was behind")
+    recovery.lost_at, recovery.lost = run.now, lost
+    return recovery
 
 
 def _holders(scene, pool, name):
-    """Choose the three nodes of a partition, if possible one of the named table or index."""
+    """Choose the three nodes of a partition, if possible one of the named table or index.
+
+    Mostly the last two do not both hold the control store, where the pool is large enough for that.
+    """
     nodes, groups = pool.processes("node"), {}
     for each in nodes:
         for it in each.replicas:
             if it.state and name in (None, it.state.descriptor.table_name):
                 groups.setdefault(it.partition_id, []).append(each)
-    choices = [each for each in groups.values() if len(each) > 2] or [nodes] * (len(nodes) > 2)
-    return scene.chance.sample(scene.one_of(choices), 3)
+    held = [each for each in groups.values() if len(each) > 2] or [nodes]
+    choices = [order for each in held for order in itertools.permutations(each, 3)]
+    sparing = [order for order in choices if not all(map(_has_control_store, order[1:]))]
+    return scene.one_of(sparing if sparing and scene.maybe(0.7) else choices)
 
 
-def _lose(scene, pool, lost):
-    if pool.is_lost:
-        raise Refused("the Region is lost")
-    if observer := pool.observer:  # A recovery forks logs on purpose.
-        observer.saw = observer.begun = observer.merged = lambda *_, **__: None
-    with scene.run.harm("lose_node", lost):
-        for each in [it for it in lost if not it.is_lost]:
+async def _put_volumes_back(scene, pool):
+    """Each zone's volumes are copied at another moment. The newest must be the one that counts."""
+    run, nodes, snapshots = scene.run, pool.processes("node"), {}
+    began, zones = run.now, sorted({each.zone for each in nodes})
+    for zone in scene.chance.sample(zones, len(zones)):
+        await asyncio.sleep(SNAPSHOT_SECONDS)
+        recovery = _about_to_miss(pool, own := [each for each in nodes if each.zone == zone])
+        snapshots |= {each: each.node.disk.snapshot() for each in own}
+    is_calm = run.is_calm_since(began - SNAPSHOT_SECONDS, but=("lose_two_copies",))
+    await asyncio.sleep(scene.one_of(BEHIND_SECONDS))
+    if not is_calm or pool.has_lost_a_copy or nodes != pool.processes("node"):
+        raise Refused("a fault may have made the snapshots fit together")
+    with run.harm("crash_everything", pool.processes()):
+        for each in pool.processes("gateway", "supervisor"):
+            each.lose_disk()  # They would remember the newer volumes.
+        for each, snapshot in snapshots.items():
+            each.put_back(snapshot)
+    run.note(f"the volumes of {pool} are put back")
+    recovery.lost_at = run.now
+    return recovery
+
+
+class _Person:
+    """Takes one recovery to its end, and keeps the ledger."""
+
+    def __init__(self, scene, recovery):
+        self._scene, self._run, self._recovery = scene, scene.run, recovery
+        self._pool = recovery.pool  # or its successor
+        self._served = []  # the copies that it has taken from clients
+        self._shared = []  # those that have replicas elsewhere, whether or not they served
+        self._owed = []  # the copies that the result must have
+
+    async def recover(self):
+        run, recovery = self._run, self._recovery
+        if not recovery.lost:  # Clients must not see the older volumes.
+            self._replace_pool()
+        try:
+            with run.harm("lose_majority", recovery.pool.processes()):
+                while plan := await self._plan():
+                    await self._carry_out(plan)
+                    run.allow_time()
+        finally:
+            recovery.ended = run.now
+            self._remove(self._pool.sources)
+        await self._replace_lost_nodes()
+        for table in dict.fromkeys(each.table for each in self._shared if each.table.copies):
+            with contextlib.suppress(Refused):  # A step may have deleted the other replicas.
+                await run.disasters.while_alone(lost_regions.refill, self._scene, table, self._pool)
+        run.disasters.follows_statuses |= len(run.regions) > 1
+
+    def _ask(self, operation, **body):
+        return self._run.client.call(self._pool, operation, AcceptEmpty=True, **body)
+
+    async def _plan(self):
+        """Return a plan without obstacles, once all nodes answer that have their data."""
+        while True:
+            nodes = self._pool.sources + self._pool.processes("node")
+            alive = {each.engine.host.node_id for each in nodes if each.engine}
+            plan = await self._ask("StatorDescribeQuorumLoss")
+            if len(alive) == len(nodes) and alive.isdisjoint(_ids_of(plan["LostNodes"])):
+                self._run.note(f"the plan is {plan}")
+                if plan["Scope"] == "NONE":
+                    return None
+                if not plan["Obstacles"]:
+                    return plan
+                if not any(_has_control_store(each) for each in nodes):
+                    return await lost_regions.lose_pools(self._scene, self._pool)
+            await self._run.client.wait(f"a recovery cannot begin: {plan['Obstacles']}")
+
+    async def _carry_out(self, plan):
+        run, recovery = self._run, self._recovery
+        if plan["Scope"] == "TABLES":
+            self._take_tables(plan)
+        elif self._pool is recovery.pool:
+            self._replace_pool()
+        ask = partial(self._ask, "StatorRecoverQuorum", PlanId=plan["PlanId"])
+        try:
+            await ask()
+        except Refused as error:  # A survivor may have applied more of its log since.
+            return await run.client.wait(f"a plan is refused: {error}")
+        recovery.sealed_at = run.now
+        heirs = self._heirs(plan)
+        with contextlib.ExitStack() as meanwhile:
+            for old, new in heirs.items():
+                meanwhile.enter_context(access.denied_from_the_start(old, new))
+                run.start(_keep_writing(self._scene, new))
+            status = await self._follow(plan, ask)
+        if status["State"] == "CANCELLED":
+            run.counts["recovery cancelled"] += 1
+            return self._remove(self._pool.processes("node") * (plan["Scope"] == "POOL"))
+        run.counts[f"recovery of {plan['Scope']}"] += 1
+        await self._judge(plan, status, heirs)
+        while (status := await ask(Action="ACCEPT"))["State"] != "ACCEPTED":
+            await run.client.wait(f"a recovery is not accepted: {status}")
+        return self._remove(self._pool.sources)
+
+    async def _follow(self, plan, ask):
+        """Start the nodes that it needs. Sources may restart, and the person may cancel."""
+        scene = self._scene
+        if scene.maybe(0.3):
+            await self._restart_sources(plan["PlanId"])
+        for number in range(plan["Needs"]["Nodes"]):
+            self._pool.add("node", f"z{number % 3 + 1}")
+        if scene.maybe(0.3):
+            await asyncio.sleep(scene.one_of(CANCEL_SECONDS))
+            with contextlib.suppress(Refused):  # Its result may serve already.
+                await ask(Action="CANCEL")
+        while (status := await ask())["State"] == "COPYING":
+            await self._run.client.wait(f"a recovery does not end: {status}")
+        self._run.note(f"the result is {status}")
+        if status["State"] == "FAILED":
+            raise PromiseBroken(f"a recovery has failed: {status['Message']}")
+        return status
+
+    async def _restart_sources(self, plan_id):
+        sources = self._pool.sources or self._pool.processes("node")
+        with self._run.harm("crash_everything", sources + self._pool.gateways):
+            for each in sources:
+                each.crash(power=True)
+            while not all(each.engine for each in sources if not each.is_lost):
+                await self._run.client.wait("a source does not start")
+            shown = await self._ask("StatorDescribeQuorumLoss")
+        if plan_id not in _ids_of(shown["Recoveries"], "PlanId"):
+            raise PromiseBroken(f"a restart has lifted a seal: {shown}")
+
+    def _remove(self, nodes):
+        for each in nodes:
             each.lose()
-            pool.add("node", each.zone)
 
+    async def _replace_lost_nodes(self):
+        for each in self._recovery.lost if self._pool is self._recovery.pool else ():
+            self._pool.add("node", each.zone)
 
-async def _plan(scene, pool):
-    """Wait until all nodes that have their data answer, as the manual demands."""
-    while True:
-        nodes = pool.processes("node")
-        held = [it for each in nodes for it in each.replicas if it.state and not it.rebuilding]
-        if all(each.engine for each in nodes):
-            epochs = [each.engine.requests.reported[SUPERVISORS]()["epoch"] for each in nodes]
-            if not any(epochs) or all(it.partition_id != SYSTEM_PARTITION for it in held):
-                return None  # No survivor has the control store, or has ever heard a supervisor.
-            alive = {each.engine.host.node_id for each in nodes}
-            plan = await scene.client.call(pool, "StatorDescribeQuorumLoss", AcceptEmpty=True)
-            stopped = [
-                it["Name"] for it in plan["Partitions"] if it["Outcome"] == "SURVIVOR_STOPPED"
-            ]
-            keyless = [each.table.name for each in pool.keyless]
-            of_tables = (name.removesuffix(OF_DELETED).partition("/")[0] for name in stopped)
-            is_stopped = any(name not in keyless for name in of_tables)
-            is_absent = not alive.isdisjoint(each["NodeId"] for each in plan["LostNodes"])
-            if not (is_absent or is_stopped or "No node that answers" in str(plan["Obstacles"])):
-                return plan
-        await scene.client.wait("a surviving node takes no part in the recovery")
+    def _replace_pool(self):
+        run, old = self._run, self._pool
+        hit = self._ledger()
+        self._owed += [each for each in hit if each in self._recovery.settings and _is_owed(each)]
+        old.is_lost = True
+        self._pool = lost_regions.replace_pool(run, old, by_recovery=True)
+        self._take(hit)
 
+    def _take_tables(self, plan):
+        """An undeleted table holds the streams that it had before."""
+        ids, names = _ids_of(plan["Tables"], "TableId"), _ids_of(plan["Tables"], "Name")
+        self._recovery.listed |= names
+        ids |= {each.copy.table_id for each in self._run.kept if each.target in names}
+        unopened = [each for each in self._ledger() if not each.table_id]
+        hit = [each for each in self._ledger() if each.table_id in ids]
+        self._owed += filter(_is_owed, hit)
+        self._take(hit + [each for each in unopened if each.table.name in names])
 
-async def _recover(scene, recovery):
-    """A pool with nothing to recover from is restored instead."""
-    run, pool = scene.run, recovery.pool
-    for each in pool.processes("supervisor") if len(run.regions) > 1 and scene.maybe() else ():
-        each.lose_disk()  # Otherwise its copy of the catalog remembers the replicas.
-    with run.harm("lose_majority", pool.processes()), contextlib.ExitStack() as unsupervised:
-        was_empty = False
-        while plan := await _plan(scene, pool):
-            if not plan["Partitions"] and "INTERRUPTED" not in str(plan):
-                if was_empty:
-                    break
-                was_empty = True  # The control store may have gone on, and created a partition.
+    def _ledger(self):
+        run = self._run
+        known = [it for table in run.tables for it in table.copies + table.deleted]
+        known = dict.fromkeys(known + [each.copy for each in run.kept])
+        return [each for each in known if each.region is self._pool and not each.is_lost]
+
+    def _take(self, copies):
+        self._run.disasters.take_strong_tables()
+        for copy in copies:
+            table, has_served = copy.table, copy.serves
+            self._served += [copy] * has_served
+            if copy in table.copies and not table.is_strong:
+                lost_regions.forget(copy)
+                self._shared += [copy] * bool(table.copies)
+                if has_served and not table.copies:
+                    table.succeeded_in(self._pool)
+            copy.serves, copy.is_lost = False, True
+
+    def _heirs(self, plan):
+        """Return the copy that each served one becomes, without the Denies that may be too new."""
+        planned, heirs = {each["TableId"]: each for each in plan["Tables"]}, {}
+        of_records = [each for each in plan["Partitions"] if each["Name"] == SYSTEM_NAME]
+        until = min((recovered.kept_until(self._recovery, it) for it in of_records), default=inf)
+        for old in self._served:
+            entry, table = planned.get(old.table_id), old.table
+            if old.denial and old.denial.made_at > until:
+                old.denial = None
+            old.stream_denials = {
+                a: it for a, it in old.stream_denials.items() if it.made_at < until
+            }
+            if entry is None or entry["Outcome"] != "COPIED":
                 continue
-            if _accept(run, recovery, plan["Partitions"]):
-                await asyncio.sleep(REQUEST_SECONDS)
-                continue
-            is_refused = "has a replica that could serve" in str(plan["Obstacles"])
-            if is_refused and all(it["Name"].endswith(OF_DELETED) for it in plan["Partitions"]):
-                break  # Only deleted tables are lost, and wholly.
-            absent = pool.processes("supervisor") if scene.maybe(0.4) else ()
-            for each in absent:
-                unsupervised.enter_context(each.down())
-            body = {"PlanId": plan["PlanId"], "AcceptEmpty": True}
-            try:
-                result = await scene.client.call(pool, "StatorRecoverQuorum", **body)
-            except Refused as error:
-                await scene.client.wait(f"a recovery is refused: {error}")
-                continue
-            recovery.is_confirmed, at = True, EPOCH_SECONDS + recovery.began
-            doubted = [
-                {"Name": it["TableName"], "MissingSince": at} for it in result["DoubtfulItems"]
-            ]
-            _accept(run, recovery, doubted)
-            _excuse_rollbacks(run, pool, result["DoubtfulItems"])
-            await asyncio.sleep(UNSUPERVISED_SECONDS if absent else 0)
-            # The survivor of the control store may have had a table's activation only in its log.
-            left = {it["Name"] for it in result["Partitions"] if it["Outcome"] == "NO_SURVIVOR"}
-            if left <= recovery.since.keys():
-                break
-            unsupervised.close()
-        else:
-            if not pool.is_lost:
-                await lost_regions.lose_pools(scene, pool)
+            if entry["Becomes"] != table.name:
+                table = Table(entry["Becomes"], table.schema, self._pool, table.cold)
+                heirs[old] = Copy(table, self._pool)
+            elif table.successor:  # Otherwise the survivors have missed that it became global.
+                heirs[old] = Copy(table.successor, self._pool)
+        return heirs
+
+    async def _judge(self, plan, status, heirs):
+        run, recovery = self._run, self._recovery
+        planned = {each["TableId"]: each for each in plan["Tables"]}
+        if lacking := [each for each in self._owed if each.table_id not in planned]:
+            raise PromiseBroken(f"a recovery has lost a table: {lacking}")
+        recovered.doubt_listed_items(run, recovery, status, {*self._served, *self._owed})
+        for old, new in heirs.items():
+            run.allow_time()
+            await tables.until_active(new)
+            began, found = run.now, await new.scan(ConsistentRead=True)
+            recovered.items_are_back(recovery, status, planned[old.table_id], old, new, found)
+            new.table.saw_all("a recovered table", new, found, began, run.now)
+            await self._give_to_clients(old, new, found)
+        for kept in [each for each in run.kept if each.copy in self._owed and self._scene.maybe()]:
+            await self._undelete(kept, planned[kept.copy.table_id], status)
+        for old in [each for each in self._owed if each.restorable_until > 0]:
+            run.allow_time()
+            with backups.must_end_well(self._pool):
+                await lost_regions.restore_what_was_shown(
+                    self._scene, self._pool, old, old.restorable_until
+                )
+        self._served, self._owed = [], []
+
+    async def _give_to_clients(self, old, new, found):
+        before = Kept.of(old)
+        if old.region.is_lost:  # The survivors may have missed later changes.
+            blank = Kept(old, Period(inf), set(), [], has_recovery=False)
+            earlier = self._recovery.settings.get(old, blank)
+            before = replace(
+                earlier, streams=[it for it in earlier.streams if it in before.streams]
+            )
+        await settings_are_right(before, new, "a recovered table")
+        await access.deny_new_stream(self._scene, before, new)
+        await backups.adopt(self._run, new, found)
+
+    async def _undelete(self, kept, entry, status):
+        """A kept table is copied too, and is kept again."""
+        run, old = self._run, kept.copy
+        if entry["Outcome"] != "KEPT":
+            return
+        new = Copy(Table(run.new_table_name(), old.table.schema, self._pool, []), self._pool)
+        run.allow_time()
+        (shown,) = (each for each in status["Tables"] if each["TableId"] == old.table_id)
+        named = {"TableName": entry["Becomes"], "TableId": shown["NewTableId"]}
+        with backups.must_end_well(self._pool):
+            await self._ask("StatorUndeleteTable", TargetTableName=new.table.name, **named)
+            await tables.until_active(new)
+        found = await new.scan(ConsistentRead=True)
+        recovered.items_are_back(self._recovery, status, entry, old, new, found)
+        run.counts["kept table recovered"] += 1
 
 
-def _accept(run, recovery, losses):
-    """Take from the ledger what these losses excuse. Return whether clients have lost a table."""
-    pool, since = recovery.pool, recovery.since
-    for each in losses:
-        at = (each["MissingSince"] or -inf) - EPOCH_SECONDS
-        since[each["Name"]] = min(at, since.get(each["Name"], inf))
-    run.note(f"writes may be missing since {since}")
-    damage.excuse_unreadable(run, recovery)
-    states = [it.state for each in pool.processes("node") for it in each.replicas if it.state]
-    held = {each.table.table_id for each in states}
-    doubtful = {name: at - DOUBTFUL_SECONDS for name, at in since.items()}
-    is_any_lost = run.disasters.rewind(pool, doubtful, with_records=SYSTEM_NAME in since)
-    copies = [it for table in run.tables for it in table.copies if it.region is pool]
-    for copy in [each for each in copies if not each.is_lost]:
-        # No plan can name a table of which no survivor has heard.
-        if copy.table.name in since or (SYSTEM_NAME in since and copy.table_id not in held):
-            recovery.copies += [copy] * copy.serves
-            recovery.still_led |= {(copy, key) for key in _keys_with_a_leader(copy)}
-            copy.serves, copy.has_recovery, copy.is_lost = False, False, True
-            copy.table.copies.remove(copy)
-            is_any_lost = True  # Requests may be under way even if a step is deleting it.
-    rewound.accept(run, recovery)
-    if SYSTEM_NAME in since:
-        run.interrupt(OF_RECORDS)
-    return is_any_lost
+def _ids_of(entries, member="NodeId"):
+    return {each[member] for each in entries}
 
 
-def _excuse_rollbacks(run, pool, doubtful):
-    """A listed item's last transaction may be undone, though it is much older than the loss."""
-    listed = [(each["TableName"], orjson.loads(each["Key"] or "{}")) for each in doubtful]
-    for table in run.tables:
-        for key, writes in table.writes.items():
-            answered = [it for it in writes if it.region is pool and it.has_lock and it.ended < inf]
-            if answered and (table.name, table.schema.key(key)) in listed:
-                max(answered, key=lambda it: it.ended).ended = inf
+def _is_owed(copy):
+    kept = (each for each in copy.region.run.kept if each.copy is copy and not each.undeletion)
+    return copy.serves or (copy.region.kept_seconds == DAY and any(map(must_be_kept, kept)))
 
 
-def _keys_with_a_leader(copy):
-    replicas = [it for each in copy.region.processes("node") for it in each.replicas]
-    for state in (each.state for each in replicas if each.may_write):
-        if state.table.table_id == copy.table_id and not state.is_of_index:
-            for key in copy.table.keys:
-                if hash_place(state.table, copy.table.schema.key(key)) in state.descriptor.range:
-                    yield key
+def _has_control_store(node):
+    held = (each for each in node.replicas if each.state and not each.rebuilding)
+    return any(each.partition_id == SYSTEM_PARTITION for each in held)
 
 
-async def _take_stock(scene, recovery):
-    run, pool = scene.run, recovery.pool
-    with run.harm("no supervisor yet", pool.processes("supervisor")):
-        run.note(f"the notes are {(notes := await recovery.notes())}")
-    # The plan sees no gap beside a survivor that was still being filled, which has no time.
-    if any(NO_PARTITIONS in it and recovery.since.get(name) == -inf for name, it in notes.items()):
-        await _recover(scene, recovery)
-    for old in recovery.copies[recovery.judged :]:
-        await _go_on_with(scene, recovery, old)
-        recovery.judged += 1
-    for copy in run.copies(lambda it: it.region is pool):
-        for name, since in recovery.since.items():
-            table, _, index = name.partition("/")
-            if table == copy.table.name and index and since == -inf:
-                await active_indexes.watch_new_index(run, copy, index, recovery.began)
-    while shown := await _checks_under_way(scene, pool):
-        await scene.client.wait(f"the checks after a recovery go on: {shown}")
-    recovery.ended = run.now
-
-
-async def _checks_under_way(scene, pool):
-    """A table that has come back without its key cannot be checked. The judge deletes it."""
-    shown = (await scene.client.call(pool, "StatorDescribeChecks"))["Tables"]
-    keyless = [each.table.name for each in pool.keyless]
-    return [each for each in shown if "CurrentCheck" in each and each["TableName"] not in keyless]
-
-
-async def _go_on_with(scene, recovery, old):
-    """Judge what a listed table has kept, and give it to clients with a new history."""
-    run, pool, table = scene.run, recovery.pool, old.table
-    try:
-        is_there = (await Copy(table, pool).describe())["TableId"] == old.table_id
-    except Refused:
-        is_there = False
-    if not is_there:
-        created_at = old.described["CreationDateTime"] - EPOCH_SECONDS
-        if (
-            not pool.is_lost
-            and created_at < recovery.since.get(SYSTEM_NAME, inf) - DOUBTFUL_SECONDS
-        ):
-            raise PromiseBroken(f"a recovery has lost a table: {old}")
-        for kept in [each for each in run.kept if each.became is old]:  # It must be kept again.
-            kept.became, kept.is_taken = None, False
-        return
-    since = min(run.now, recovery.since.get(table.name, -inf) - DOUBTFUL_SECONDS)
-    copy, found = await backups.when_active(scene, table, pool, table.name)
-    # The ledger of an undeleted table does not know when its first items were written.
-    if not any(each.became is old and since < each.deletion.ended for each in run.kept):
-        _judge_items(recovery, old, found, since)
-    was_on = any(each.ended == inf for each in table.expiring)
-    while await copy.expires_by() and not was_on:  # Without a supervisor, pods describe it.
-        await scene.client.wait(f"a recovery has switched time to live on: {old}")
-    copy.table.known_since = run.now
-    await backups.adopt(run, copy, found)
-    rewound.carry_over(old, copy)
-
-
-def _judge_items(recovery, old, found, since):
-    run, table = recovery.pool.run, old.table
-    if since == -inf:  # Its restore may have begun again.
-        found = [each for each in found if not _expired_unseen(table, each, run.now)]
-    values = table.saw_all("a recovered table", old, found, since, run.now)
-    # Faults may keep a new time to live from a partition. This one excuses no recovered partition.
-    others = [each for each in run.faults if each[0] != "lose_two_copies"]
-    for key, value in values.items():
-        excuses = run.faults if (old, key) in recovery.still_led else others
-        if not history.could_show(table.sightings[-1], value, table.writes[key], excuses):
-            raise PromiseBroken(f"a recovered table has a wrong item: {key} of {old} is {value!r}")
-
-
-def _expired_unseen(table, item, now):
-    """Whether a restored table may have had this item only until the ledger first read it."""
-    key, value, _ = table.schema.read(item)
-    began_expiring = any(each.began == -inf for each in table.expiring)
-    has_expired = 0 < (items.expiry_of(item) or 0) - EPOCH_SECONDS < now
-    return began_expiring and has_expired and all(it.value != value for it in table.writes[key])
+async def _keep_writing(scene, new):
+    """Whichever table answers, the result must have each write that is acknowledged."""
+    while new.is_returning:
+        await Request(scene.run, new, scene.chance).attempt(
+            "put", scene.one_of(new.table.cold[-3:])
+        )
+        await asyncio.sleep(WRITE_SECONDS)

@@ -163,8 +163,8 @@ async def _own_table(run, region):
     copy, began = Copy(Table(f"table{next(run.numbers)}", None, region, []), region), run.now
 
     def check():
-        if region.is_lost or any(it.pool is region and it.ended > began for it in run.recoveries):
-            raise Refused("a disaster may have taken the table back")
+        if run.is_replaced(region, copy.table.name, began):
+            raise Refused("a disaster has taken the table")
 
     await _insist(copy, "CreateTable", DEFINITION, check)
     await tables.until_active(copy)

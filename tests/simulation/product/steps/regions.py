@@ -120,11 +120,10 @@ async def add_replica(scene):
     meanwhile = partial(_map_early, scene, mapped) if "trigger" in scene.run.plan.features else None
     await replicate(scene, source, scene.one_of(_without_replica(scene, source.table)), meanwhile)
     for copy, arn, uuid in mapped:
-        with contextlib.suppress(Refused):  # A quorum recovery may have taken it since.
+        with contextlib.suppress(Refused):  # A disaster may have taken it since.
             await scene.client.call(copy.region, f"lambda:PUT {uuid}", Enabled=True)
             if stream := copy.streams.get(arn):
-                now = scene.run.now
-                stream.triggers.append(Trigger(uuid, "EXISTING_ITEMS", now, now))
+                stream.triggers.append(Trigger(uuid, "EXISTING_ITEMS", scene.run.now))
 
 
 @operation("three regions", causes=("fill",), weight=0.5)
@@ -237,7 +236,6 @@ async def _until_left(scene, leaving, asked, is_promised):
         may_be_asked = asked.is_lost and asked.region.name in str(shown["Regions"]) and not is_back
         # Without a supervisor, pods describe a table that they do not know to be deleted.
         is_stale = is_promised and shown["State"] == "PLAIN" and "Trouble" not in shown
-        is_stale &= all(each.pool is not leaving.region for each in scene.run.recoveries)
         if shown["State"] == "LEAVING" or may_be_asked or is_stale or await is_deleted(leaving):
             await scene.client.wait(f"a replica does not leave: {leaving}: {shown}")
         elif "NotDeleted" in str(shown) and any(it.serves for it in leaving.table.copies):
@@ -300,9 +298,7 @@ async def start_without_regions(scene):
     """What is changed meanwhile must hold afterwards, and no replica may go with its writes."""
 
     def fits(copy):
-        # Such a start releases the restored tables that wait for the other Regions.
-        is_first_process = copy.region.size == 1 and not copy.region.generation
-        return is_first_process and len(copy.table.copies) > 1 and not copy.table.is_strong
+        return copy.region.size == 1 and len(copy.table.copies) > 1 and not copy.table.is_strong
 
     await _replicated(scene)
     copy = scene.copy(fits)

@@ -107,6 +107,7 @@ async def open_to_clients(copy, *, stays=False):
     if copy not in table.copies:
         table.copies.append(copy)
     copy.serves = not (copy.is_lost or copy.is_leaving or copy.region.is_lost)
+    copy.opened_at = min(copy.opened_at, run.now)
     active_indexes.watch_first_indexes(run, copy)
 
 
@@ -230,7 +231,7 @@ async def ended_stream_with_paused_trigger(scene, copy):
                 await _switch_stream(scene, copy)
     yield
     await call(copy.region, f"lambda:PUT {trigger.uuid}", Enabled=True)
-    stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+    stream.triggers.append(trigger)
 
 
 @operation(causes=(*CHANGE, "delivery"))
@@ -249,7 +250,7 @@ async def change_trigger(scene):
     if scene.maybe(0.2):
         await call(copy.region, f"lambda:DELETE {trigger.uuid}")
     else:
-        stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+        stream.triggers.append(trigger)
 
 
 @operation(causes=(*CHANGE, "delivery"), weight=0.5)
@@ -264,7 +265,7 @@ async def regroup_amid_a_call(scene):
         await scene.client.call(
             copy.region, f"lambda:PUT {trigger.uuid}", ParallelizationFactor=each
         )
-    stream.triggers.append(trigger._replace(changed_at=scene.run.now))
+    stream.triggers.append(trigger)
     await _write_at_once(scene, copy, copy.table.cold)
 
 
