@@ -15,6 +15,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.json_types import Members
 from stator_core.problems import Cause, Problem, family, to_json
 from stator_node.problems import Problems
 from stator_node.telemetry.metrics import Collect, Metrics
@@ -45,6 +46,7 @@ class Health:
         self.problems = problems or Problems()  # of the process
         self._of_loop = of_loop  # the metrics of the process' event loop
         self.unready_with: frozenset[Cause] = frozenset()
+        self.volume: Callable[[], Members] | None = None  # whose data a storage node has
         self.phase = Phase.STARTING
         self._hand_over: Callable[[], Coroutine[Any, Any, None]] | None = None
         self._draining: asyncio.Future[None] | None = None
@@ -92,7 +94,7 @@ class Health:
     def fences(self) -> None:
         """The pod is kept out: it has started, leads nothing, and serves nothing."""
         self.phase = Phase.FENCED
-        self._hand_over = None
+        self._hand_over = self.volume = None
         self.metrics.tell(None)
 
     async def drain(self) -> None:
@@ -112,6 +114,9 @@ class Health:
             return 503, why
         if path == "/v1/problems":
             return 200, orjson.dumps({"problems": to_json(self._unready_problems())}).decode()
+        if path == "/v1/node" and self.volume is not None:
+            told = self.volume() | {"problems": to_json(self.problems)}
+            return 200, orjson.dumps(told).decode()
         is_so = {
             "/started": self.phase is not Phase.STARTING,
             "/alive": True,

@@ -1,8 +1,8 @@
 """Names and labels of everything that the operator makes.
 
 Read by the builders in `objects/` and by whoever looks for what they made. Invariants: the same
-pool and zone always give the same name; two zones of a pool never share one; every name is a DNS
-label that leaves room for what Kubernetes appends to it.
+pool, zone and generation always give the same name; two StatefulSets of a pool never share one;
+every name is a DNS label that leaves room for what Kubernetes appends to it.
 """
 
 from __future__ import annotations
@@ -15,12 +15,15 @@ from typing import Any, Final
 GROUP_LABEL: Final = "stator.dev"
 POOL_LABEL: Final = f"{GROUP_LABEL}/pool"
 ZONE_LABEL: Final = f"{GROUP_LABEL}/zone"
+GENERATION_LABEL: Final = f"{GROUP_LABEL}/storage-generation"  # `pools/generations.py`
 CERTIFIED_LABEL: Final = (
     f"{GROUP_LABEL}/certified"  # of a Service that the pool's certificate names
 )
 CLUSTER_ANNOTATION: Final = f"{GROUP_LABEL}/cluster-id"
 # On a claim: its pool's incarnation, and the first nodes' ids until that has led.
 BIRTH_ANNOTATION: Final = f"{GROUP_LABEL}/birth"
+# On a claim: the number of the generation that takes over from its own, and then why.
+SUCCESSOR_ANNOTATION: Final = f"{GROUP_LABEL}/successor"
 # What people ask for, of a pool or of one pod, by any value but `false`.
 MAINTENANCE_ANNOTATION: Final = f"{GROUP_LABEL}/maintenance"
 FENCED_ANNOTATION: Final = f"{GROUP_LABEL}/fenced"
@@ -78,19 +81,20 @@ def team_secret_name(pool: tuple[str, str]) -> str:
     return f"{pool[1]}.{pool[0]}"
 
 
-def stateful_set_name(pool: str, zone: str) -> str:
+def stateful_set_name(pool: str, zone: str, generation: int = 0) -> str:
     """Name the StatefulSet of a pool's pods in a zone.
 
     The name has the zone as it is if that is valid. Otherwise it has the zone's valid characters
     and a digest of the whole zone. A plain zone that looks like that gets a digest too, so no two
-    zones share a name.
+    zones share a name. So does every zone in a later generation.
     """
     room = STATEFUL_SET_NAME_CHARACTERS_MAX - len(pool) - 1
     looks_digested = re.fullmatch(rf"(.*-)?x[0-9a-f]{{{_DIGEST_CHARACTERS}}}", zone)
     if _PLAIN_ZONE.fullmatch(zone) and len(zone) <= room and not looks_digested:
-        if zone not in _ENDINGS:
+        if zone not in _ENDINGS and not generation:
             return f"{pool}-{zone}"
-    digest = "x" + hashlib.sha256(zone.encode()).hexdigest()[:_DIGEST_CHARACTERS]
+    whole = f"{zone}/{generation}" if generation else zone  # No label's value has a slash.
+    digest = "x" + hashlib.sha256(whole.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     readable = re.sub("[^a-z0-9]+", "-", zone.lower())[: room - len(digest) - 1].strip("-")
     return f"{pool}-{readable}-{digest}" if readable else f"{pool}-{digest}"
 
@@ -183,6 +187,14 @@ def selector(pool: str, component: str) -> dict[str, str]:
     They never change, since a workload's selector cannot.
     """
     return pool_selector(pool) | {COMPONENT_LABEL: component}
+
+
+def generation_selector(pool: str, generation: int) -> dict[str, str]:
+    """Return the labels of a generation's storage pods and claims.
+
+    The first generation's may be older than the label, so they are found without it.
+    """
+    return selector(pool, STORAGE) | ({GENERATION_LABEL: str(generation)} if generation else {})
 
 
 def selects_min_release(workload: Mapping[str, Any]) -> bool:

@@ -52,6 +52,7 @@ from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.planning.demand import SAMPLE_SECONDS
 from stator_operator.pools.supervisor_client import SupervisorClient
+from stator_operator.quorum_recovery.observing import recovery_handover
 from stator_operator.resources.custom_resources import FEATURES
 from stator_operator.resync import Resync
 from stator_operator.tables.adoption import TableAdoption
@@ -136,6 +137,7 @@ class Parts:
             settings.pods,
             outside.monotonic,
             wall,
+            partial(recovery_handover, observer, wall),
             settings.namespaces,
             tables.records.missing,
             tables.records.full,

@@ -1,5 +1,6 @@
-"""Two zones are lost, and `kubectl stator recover` goes on from the third."""
+"""Two zones are lost, and `kubectl stator recover` copies the pool from the third."""
 
+import json
 import os
 import re
 import shutil
@@ -11,28 +12,36 @@ import pytest
 from gateways import TABLE, create_table
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, ZONES, Pool
+from resource_changes import an_object
 from stator_operator import naming
 from support.blackbox import surely, wait_for
 
 ITEMS = 40
+KEY = {"name": "pk", "type": "S"}
 
-pytestmark = [pytest.mark.thorough, pytest.mark.timeout(700, func_only=True)]
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(900, func_only=True)]
 
 
 @pytest.fixture
-def pool(own_cluster, stator_image, tmp_path):
+def operator(own_cluster, stator_image, tmp_path):
     kubectl = own_cluster.kubectl
     define_resources(kubectl)
     with (
         kubectl.namespace("lost-quorum") as namespace,
-        OperatorProcess(kubectl, namespace, tmp_path, stator_image) as operator,
+        OperatorProcess(kubectl, namespace, tmp_path, stator_image) as running,
     ):
-        made = Pool(own_cluster, namespace)
-        made.make()
-        made.wait_until_well()
-        yield made
-        print(operator.says()[-3_000:], kubectl("get", "pods", "--output=wide", made.own))
-        made.remove()
+        yield running
+
+
+@pytest.fixture
+def pool(own_cluster, operator):
+    made = Pool(own_cluster, operator.namespace)
+    made.make()
+    made.wait_until_well()
+    yield made
+    print(operator.says()[-3_000:], made.kubectl("get", "pods,pvc", "--output=wide", made.own))
+    print(made.kubectl.get("storagepool", made.name, made.own)["status"]["conditions"])
+    made.remove()
 
 
 def plugin(pool, *words, code=0):
@@ -55,35 +64,69 @@ def put(pool, key):
         surely(client.put_item, TableName=TABLE, Item={"pk": {"S": key}})
 
 
-def test_the_pool_serves_from_one_zone_and_gets_its_three_copies_back_by_itself(pool):
+def plan_of(pool):
+    """Return the plan's text and its id, once the survivors have noticed the loss."""
+    shown = lambda: re.search(r"(?s)(.*)--confirm (\w+)", plugin(pool, "recover", code=1))
+    return wait_for(shown, "a plan", LIFE_SECONDS).groups()
+
+
+def wait_until_claims(pool, is_so, what):
+    wait_for(lambda: is_so(set(pool.uids("pvc").values())) or None, what, LIFE_SECONDS)
+
+
+def count(pool):
     with pool.client() as client:
-        create_table(client)
+        return surely(client.scan, TableName=TABLE, ConsistentRead=True)["Count"]
+
+
+def test_the_pool_is_copied_in_one_zone_and_keeps_its_old_claims_until_that_is_accepted(
+    pool, operator
+):
+    table = an_object("Table", {"pool": pool.name, "tableName": TABLE, "partitionKey": KEY})
+    pool.kubectl.apply(table, namespace=pool.namespace)
+    table_name = table["metadata"]["name"]
+    table_of = lambda: pool.kubectl.get("table", table_name, pool.own)["status"]
+    pool.kubectl.wait("condition=Ready", "table", table_name, pool.own)
     put(pool, "before")
-    assert "can still reach a majority" in plugin(pool, "recover", code=1)
+    plugin(pool, "recover", code=1)
     (gateway,) = pool.of_component(naming.GATEWAY).values()
-    lost = [each for each in pool.cluster.nodes if each.name != gateway["spec"]["nodeName"]]
-    claims = set(pool.uids("pvc").values())
+    survivor = next(node for node in pool.cluster.nodes if node.name != gateway["spec"]["nodeName"])
+    lost = [node for node in pool.cluster.nodes if node is not survivor]
+    claims, table_id = set(pool.uids("pvc").values()), table_of()["tableId"]
 
     try:
         for machine in lost:
             machine.cut()
-        shown = lambda: re.search(r"(?s)(.*)--confirm (\w+)", plugin(pool, "recover", code=1))
-        plan, plan_id = wait_for(shown, "a plan", 90).groups()
-        assert all(pool.pod(each.zone) in plan for each in lost) and "stator:system" in plan
+        plan, plan_id = plan_of(pool)
+        assert all(pool.pod(machine.zone) in plan for machine in lost)
+        status = json.loads(plugin(pool, "recover", f"--confirm={plan_id}", "--output=json"))
+        assert (status["Scope"], status["State"]) == ("POOL", "COPYING")
+        wait_until_claims(pool, lambda uids: uids > claims, "new claims")
+        plugin(pool, "recover", f"--cancel={plan_id}")
+        wait_until_claims(pool, lambda uids: uids == claims, "only the old claims")
+
+        _, plan_id = plan_of(pool)
+        plugin(pool, "recover", f"--confirm={plan_id}", "--output=json")
+        operator.kill()
+        operator.start()
         plugin(pool, "recover", f"--confirm={plan_id}")
+        pool.wait_until("Recovering", reason="AcceptanceAwaited")
         put(pool, "after")
+        assert count(pool) == 2 and set(pool.uids("pvc").values()) > claims
     finally:
         for machine in lost:
             machine.mend()
 
-    new_claims = lambda: set(pool.uids("pvc").values()) - claims
-    wait_for(lambda: len(new_claims()) == 2 or None, "two new volumes", LIFE_SECONDS)
-    for machine in lost:
-        pool.wait_until_ready(pool.pod(machine.zone))
     pool.wait_until_well()
-    with pool.client() as client:
-        assert surely(client.scan, TableName=TABLE, ConsistentRead=True)["Count"] == 2
-    assert f"Quorum recovery {plan_id}" in plugin(pool, "status")
+    wait_for(lambda: table_of()["tableId"] != table_id or None, "the Table follows", LIFE_SECONDS)
+    pool.kubectl.wait("condition=Ready", "table", table_name, pool.own)
+    assert f"--accept {plan_id}" in plugin(pool, "status")
+    assert set(pool.uids("pvc").values()) > claims
+
+    plugin(pool, "recover", f"--accept={plan_id}")
+    wait_until_claims(pool, claims.isdisjoint, "only the new claims")
+    pool.wait_until_well()
+    assert count(pool) == 2 and len(pool.storage("pods")) == len(ZONES)
 
 
 def incarnation_of(pool):
@@ -120,9 +163,10 @@ def test_three_empty_pods_begin_no_pool_and_the_survivor_that_comes_last_keeps_i
     volumes[survivor].rename(volumes[survivor].with_name(f"empty-{volumes[survivor].name}"))
     aside[survivor].rename(volumes[survivor])
     pool.kubectl("delete", "pod", survivor, pool.own)  # Its successor mounts the path anew.
-    shown = lambda: re.search(r"--confirm (\w+)", plugin(pool, "recover", code=1))
-    plugin(pool, "recover", f"--confirm={wait_for(shown, 'a plan', LIFE_SECONDS)[1]}")
+    claims, (_, plan_id) = set(pool.uids("pvc").values()), plan_of(pool)
+    plugin(pool, "recover", f"--confirm={plan_id}")
+    plugin(pool, "recover", f"--accept={plan_id}")
+    wait_until_claims(pool, claims.isdisjoint, "only the new claims")
     pool.wait_until_well()
-    with pool.client() as client:
-        assert surely(client.scan, TableName=TABLE, ConsistentRead=True)["Count"] == ITEMS
-    assert incarnation_of(pool) == born
+    assert count(pool) == ITEMS
+    assert incarnation_of(pool).endswith(f"+{born}")

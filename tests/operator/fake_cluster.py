@@ -12,6 +12,7 @@ import copy
 import hashlib
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
 import orjson
@@ -33,6 +34,7 @@ from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorAddress, SupervisorAway
+from stator_operator.quorum_recovery.observing import recovery_handover
 from stator_operator.resources.custom_resource import API_VERSION
 
 KEY = Key("StoragePool", "music", "default")
@@ -126,7 +128,7 @@ class FakeSupervisor:
         assert (method, path) == ("GET", "/v1/pool")
         if self.lacking is None:
             raise SupervisorAway(address.name)
-        nodes = [_node(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]]
+        nodes = [node_line(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]]
         return pool_facts(
             self.cluster_id, nodes, self.lacking, self.settings, gateways=self.gateways
         )
@@ -139,6 +141,8 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
         "cluster_id": cluster_id,
         "control": {"epoch": 1, "supervisor": "s"},
         "incarnation": incarnation_of_migrated(cluster_id),
+        "is_provisional": False,
+        "recoveries": [],
         "nodes": list(nodes),
         "partitions": {"total": 0, "leaderless": 0, "lacking": lacking},
         "gateways": 2,
@@ -159,7 +163,7 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
     } | more
 
 
-def _node(pod: str, zone: str, held: int = 2, *, is_draining: bool = False) -> Members:
+def node_line(pod: str, zone: str, held: int = 2, *, is_draining: bool = False) -> Members:
     return {
         "node_id": f"node-{pod}",
         "pod": pod,
@@ -213,7 +217,9 @@ class MovingSupervisor(FakeSupervisor):
         name, labels = pod["metadata"]["name"], pod["metadata"]["labels"]
         node_id = f"node-{name}"
         held = 0 if node_id in self.empty and node_id in self.draining else 2
-        return _node(name, labels["stator.dev/zone"], held, is_draining=node_id in self.draining)
+        return node_line(
+            name, labels["stator.dev/zone"], held, is_draining=node_id in self.draining
+        )
 
 
 @dataclass
@@ -231,13 +237,15 @@ class Operators:
         api = self.server.client()
         metrics = Metrics()
         poster = EventPoster(api, f"operator-{self.begun}", lambda: NOON)
+        observer = Observer(api, Leaders(self.supervisor))
         self.reconcile = PoolReconcile(
-            Observer(api, Leaders(self.supervisor)),
+            observer,
             Writer(api, Applied(), self.supervisor),
             StatusWriter(api, poster, metrics),
             SETTINGS,
             clock=lambda: self.now,
             wall=lambda: NOON,
+            handover=partial(recovery_handover, observer, lambda: NOON),
         )
         self.api = api
 

@@ -34,9 +34,9 @@ zones = st.one_of(
 )
 
 
-@given(pools, zones)
-def test_a_stateful_set_has_a_name_that_kubernetes_takes(pool: str, zone: str) -> None:
-    name = stateful_set_name(pool, zone)
+@given(pools, zones, st.integers(0, 12))
+def test_a_stateful_set_has_a_name_that_kubernetes_takes(pool: str, zone: str, generation) -> None:
+    name = stateful_set_name(pool, zone, generation)
 
     assert DNS_LABEL.fullmatch(name)
     assert len(name) <= STATEFUL_SET_NAME_CHARACTERS_MAX
@@ -44,8 +44,9 @@ def test_a_stateful_set_has_a_name_that_kubernetes_takes(pool: str, zone: str) -
 
 
 @given(pools, st.sets(zones, min_size=2, max_size=9))
-def test_zones_of_a_pool_never_share_a_name(pool: str, several: set[str]) -> None:
-    assert len({stateful_set_name(pool, zone) for zone in several}) == len(several)
+def test_zones_and_generations_of_a_pool_never_share_a_name(pool: str, several: set[str]) -> None:
+    names = {stateful_set_name(pool, zone, number) for zone in several for number in range(3)}
+    assert len(names) == 3 * len(several)
 
 
 def test_usual_zones_stand_in_names_as_they_are() -> None:

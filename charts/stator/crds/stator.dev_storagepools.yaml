@@ -3099,7 +3099,7 @@ spec:
               incarnation:
                 type: string
                 description: The birth that the pool's data stems from.
-                maxLength: 64
+                maxLength: 128
               podsPerZone:
                 type: integer
                 format: int64

@@ -169,6 +169,14 @@ groups:
           runbook_url: docs/production/playbook.md#statorvolumerewound
           summary: The volume of pod {{ $labels.namespace }}/{{ $labels.pod }} was put back from an old copy.
           description: The pod serves nothing. `kubectl stator recover` says whether to replace its volume or to recover.
+      - alert: StatorVolumeSealed
+        expr: max by (namespace, pod) (stator_problem{cause="VolumeSealed", ended_pod=""}) == 1
+        labels:
+          severity: warning
+        annotations:
+          runbook_url: docs/production/playbook.md#statorvolumesealed
+          summary: The volume of pod {{ $labels.namespace }}/{{ $labels.pod }} is sealed by a recovery.
+          description: It is kept until the recovery is accepted or cancelled. The pool's condition Recovering names the next command.
       - alert: StatorVolumeSuperseded
         expr: max by (namespace, pod) (stator_problem{cause="VolumeSuperseded"}) == 1
         labels:

@@ -19,6 +19,7 @@ from pathlib import Path
 
 from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.engine.housekeeping import seconds_until_slot
+from stator_core.json_types import Members
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node import machine, maintenance, periodic
@@ -328,6 +329,7 @@ async def _serve_until(
     machine.part(process.settle)()
     role.add_metrics(lambda: storage_families(node.requests.summary()))
     health.problems, health.unready_with = node.host.problems, UNREADY_WITH
+    health.volume = partial(_volume_facts, links.hello)
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.register({OperationCode.FIGURES: partial(metrics.answer, Tasks(), told)})
@@ -409,6 +411,15 @@ async def _has_working_disk(node: Node) -> bool:
     seconds = LATE_SECONDS if Cause.DISK_HANGING in node.host.problems else LAST_SYNC_SECONDS
     await process.first_of(synced.wait(), node.ended.wait(), asyncio.sleep(seconds))
     return synced.is_set() or node.failed
+
+
+def _volume_facts(hello: Hello) -> Members:
+    return {
+        "cluster_id": hello.cluster_id,
+        "pod": machine.host_name(),
+        "incarnation": hello.incarnation.name,
+        "is_provisional": hello.incarnation.is_provisional,
+    }
 
 
 async def _become_ready(node: Node, health: Health) -> None:

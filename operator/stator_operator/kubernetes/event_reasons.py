@@ -97,6 +97,14 @@ EVENTS: Final[dict[str, EventType]] = {
     "RollbackPossible": "Normal",
     "FinalizeWaits": "Normal",
     "NewestFormat": "Normal",
+    # The condition Recovering.
+    "SourcesSealed": "Warning",
+    "RecoveryCopies": "Normal",
+    "RecoveryFailed": "Warning",
+    "AcceptanceAwaited": "Warning",
+    "RecoveryAccepted": "Normal",
+    "RecoveryCancelled": "Normal",
+    "EarlierClaimsKept": "Warning",
     # A person asked for it.
     "Maintenance": "Normal",
     "PodFenced": "Normal",

@@ -177,7 +177,7 @@ def _refusals(pool: Pool, old: OldParts, observed: ObservedPool) -> Iterator[str
             )
     for found in observed.sets:
         if sum(pod.zone == found.zone for pod in observed.pods) < found.pods:
-            name = naming.stateful_set_name(pool.name, found.zone)
+            name = pool.set_name(found.zone)
             yield f"StatefulSet {name} lacks a pod: `kubectl describe` says why"
 
 

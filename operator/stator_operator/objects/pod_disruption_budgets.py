@@ -20,7 +20,10 @@ def storage_budget(pool: Pool, staying: int) -> Object:
     takes it away whoever has set it. A pod that does not serve may always go: it disturbs no more.
     """
     bound = {"minAvailable": staying, "maxUnavailable": None}
-    return _budget(pool, naming.storage_service_name(pool.name), naming.STORAGE, bound)
+    budget = _budget(pool, naming.storage_service_name(pool.name), naming.STORAGE, bound)
+    selector = naming.generation_selector(pool.name, pool.storage_generation)
+    budget["spec"]["selector"] = {"matchLabels": selector}
+    return budget
 
 
 def gateway_budget(pool: Pool) -> Object:

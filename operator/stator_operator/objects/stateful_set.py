@@ -39,12 +39,15 @@ MEMORY_BYTES_MIN = 128 * 2**20  # that `--memory-request` takes
 
 def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
     """Return the StatefulSet of a zone."""
-    name = naming.stateful_set_name(pool.name, zone)
+    name = pool.set_name(zone)
     own = pool.metadata(name, naming.STORAGE)
     own["annotations"] = {naming.CLUSTER_ANNOTATION: pool.cluster_id}
-    peers = naming.selector(pool.name, naming.STORAGE)
+    of_generation = naming.generation_selector(pool.name, pool.storage_generation)
     # The set's own labels must lack the zone, for the reason in `migrations/short_stop.py`.
-    selector = {**peers, naming.ZONE_LABEL: zone, **naming.MIN_RELEASE}
+    selector = {**of_generation, naming.ZONE_LABEL: zone, **naming.MIN_RELEASE}
+    # Pods keep away only from those of their own generation, so that the next finds a place.
+    peers = of_generation | {naming.GENERATION_LABEL: str(pool.storage_generation)}
+    labels = own["labels"] | selector | peers
     spec = {
         "replicas": pods,
         "serviceName": naming.storage_service_name(pool.name),
@@ -53,13 +56,13 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
         "revisionHistoryLimit": 3,
         "persistentVolumeClaimRetentionPolicy": VOLUMES_STAY,
         "selector": {"matchLabels": selector},
-        "template": pod_template(pool, own["labels"] | selector, peers, _pod(pool, zone)),
+        "template": pod_template(pool, labels, peers, _pod(pool, zone, peers)),
         "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
     }
     return new_object("StatefulSet", own, spec=spec)
 
 
-def _pod(pool: Pool, zone: str) -> Object:
+def _pod(pool: Pool, zone: str, peers: dict[str, str]) -> Object:
     # The machine keeps a pod's request for it, but perhaps not up to its limit.
     requested = max(int(amount(pool.resources["requests"]["memory"])), MEMORY_BYTES_MIN)
     arguments = [
@@ -96,8 +99,7 @@ def _pod(pool: Pool, zone: str) -> Object:
             }
         }
     }
-    labels = naming.selector(pool.name, naming.STORAGE)
-    spec["topologySpreadConstraints"] = [spread_over(HOSTNAME, labels)]
+    spec["topologySpreadConstraints"] = [spread_over(HOSTNAME, peers)]
     return spec
 
 

@@ -121,6 +121,7 @@ class ObservedClaim:
     is_spare: bool = False  # stator.dev/spare
     deleted_machine: str = ""  # the only Node that could reach its volume, if that is gone
     birth: str = ""  # stator.dev/birth
+    successor: str = ""  # stator.dev/successor
 
     @property
     def size_given(self) -> str:
@@ -229,7 +230,7 @@ class Unborn:
 
 @dataclass(frozen=True, slots=True)
 class ObservedPool:
-    """The observed state of a pool. `pods` and `claims` are those of storage pods alone.
+    """The observed state of a pool. `sets`, `pods` and `claims` are of one storage generation.
 
     `lacking` counts the partitions that lack a serving replica, and `leaderless` those that have no
     leader or that nobody reports. Both are None if nobody knows. `moving` counts the partitions
@@ -265,7 +266,8 @@ class ObservedPool:
     excluded_pods: frozenset[str] = frozenset()  # where the nodes ran that a recovery excluded
     largest_partition_bytes: int = 0
     unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
-    incarnation: str | None = None  # of the supervisor that leads
+    incarnation: str | None = None  # of the supervisor that leads, unless that is provisional
+    earlier_claims: tuple[ObservedClaim, ...] = ()  # of earlier generations, and not being deleted
     unborn: Unborn | None = None
 
     @property

@@ -26,6 +26,7 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import DATA
+from stator_operator.pools.generations import present_generation
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.machines import machine_of
 from stator_operator.pools.observation import ObservedPod, ObservedPool
@@ -91,8 +92,11 @@ class Observer:
             *(self.api.items(kind, key.namespace, labels) for kind in CHILD_KINDS)
         )
         children = {kind_and_name(each): each for listed in lists for each in listed}
-        zones = body["spec"].get("zones", ())
-        sets = [("StatefulSet", naming.stateful_set_name(key.name, zone)) for zone in zones]
+        generation = present_generation(key.name, children.values())
+        sets = [
+            ("StatefulSet", naming.stateful_set_name(key.name, zone, generation))
+            for zone in body["spec"].get("zones", ())
+        ]
         children |= await self.named(key.namespace, sets, children)
         autoscaler = AUTOSCALER, naming.gateway_name(key.name)
         children |= await self.named(key.namespace, [autoscaler], {})
@@ -151,15 +155,20 @@ class Observer:
         return replace(observed, problems=(*known, *more)) if more else observed
 
     async def _problems_of(self, found: PoolObservation, pod: ObservedPod) -> list[PartProblem]:
-        if not (host := found.children["Pod", pod.name]["status"].get("podIP")):
-            return []
-        asked = SupervisorAddress(host, pod.name, HEALTH_PORT), "GET", "/v1/problems"
-        try:
-            told = await self.supervisors.ask(*asked, seconds=POD_ANSWER_SECONDS)
-        except SupervisorAway, SupervisorRefused:
+        if (told := await self.ask_pod(found, pod.name, "/v1/problems")) is None:
             return []
         place = "storage", pod.name, pod.zone, ""
         return [PartProblem(*place, each["cause"], each["detail"]) for each in told["problems"]]
+
+    async def ask_pod(self, found: PoolObservation, pod: str, path: str) -> Members | None:
+        """Return what a pod's health port says, or None if it does not answer."""
+        if not (host := found.children["Pod", pod]["status"].get("podIP")):
+            return None
+        address = SupervisorAddress(host, pod, HEALTH_PORT)
+        try:
+            return await self.supervisors.ask(address, "GET", path, seconds=POD_ANSWER_SECONDS)
+        except SupervisorAway, SupervisorRefused:
+            return None
 
     async def deleted_machines(self, found: PoolObservation, pods: Iterable[str]) -> dict[str, str]:
         """Return the deleted Nodes that had these pods' volumes, by claim. Raises ApiError."""

@@ -66,6 +66,13 @@ def blocked_seconds(pod: Object, now: datetime) -> float | None:
     return None
 
 
+def is_on_silent_machine(pod: Object) -> bool:
+    """Return whether Kubernetes has marked the pod unready, because its kubelet has gone silent."""
+    ready, containers = condition_of(pod, "Ready"), condition_of(pod, "ContainersReady")
+    is_overruled = (ready.get("status"), containers.get("status")) == ("False", "True")
+    return is_overruled and ready.get("reason") != "ReadinessGatesNotReady"
+
+
 def is_being_created(pod: Object) -> bool:
     """Return whether the kubelet is still preparing the pod, which includes mounting its volume."""
     states = (each.get("state", {}) for each in pod.get("status", {}).get("containerStatuses", ()))

@@ -24,6 +24,7 @@ from stator_operator.kubernetes.kinds import (
 )
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
+from stator_operator.pools.generations import generation_of
 from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
@@ -80,7 +81,7 @@ def observed_pool(
         zone: found
         for zone in (*pool.zones, *filter(None, map(_selected_zone, sets)))
         for found in sets
-        if found["metadata"]["name"] == naming.stateful_set_name(pool.name, zone)
+        if found["metadata"]["name"] == pool.set_name(zone)
     }
     of_gateways = {
         each["kind"]: each
@@ -98,6 +99,9 @@ def observed_pool(
             if _is_storage(pool, each)
         ),
         claims=tuple(_observed_claim(pool, each) for each in claims if _is_storage(pool, each)),
+        earlier_claims=tuple(
+            _observed_claim(pool, each) for each in claims if _is_earlier(pool, each)
+        ),
         lacking=None if unsettled else lacking_of(pool, facts),
         whole_seconds=whole_seconds,
         supervisors=ObservedSupervisors(_supervisor_pods(pool, pods, now)),
@@ -113,6 +117,7 @@ def observed_pool(
 
 def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | None) -> ObservedPool:
     kept_bytes = facts["deleted_tables"]["bytes_by_node"]
+    is_provisional = facts["is_provisional"]  # Its tables are yet to come, and it may be given up.
     return replace(
         observed,
         nodes=tuple(_node(line, kept_bytes.get(line["node_id"], 0)) for line in facts["nodes"]),
@@ -121,8 +126,8 @@ def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | Non
         archive=_archive(facts["archive"]) if "archive" in facts else None,
         keys=_keys(facts["encryption"]) if "encryption" in facts else None,
         moving=facts["moving"],
-        incarnation=facts["incarnation"],
-        partitions=facts["partitions"]["total"],
+        incarnation=None if is_provisional else facts["incarnation"],
+        partitions=None if is_provisional else facts["partitions"]["total"],
         leaderless=facts["partitions"]["leaderless"],
         excluded_pods=frozenset(facts["excluded_pods"]),
         largest_partition_bytes=facts["largest_partition_bytes"],
@@ -217,11 +222,7 @@ def with_new_templates(
     pool: Pool, observed: ObservedPool, retemplated: Collection[tuple[str, str]]
 ) -> ObservedPool:
     """Mark as outdated the pods of the sets that have just got another template."""
-    zones = {
-        zone
-        for zone in pool.zones
-        if ("StatefulSet", naming.stateful_set_name(pool.name, zone)) in retemplated
-    }
+    zones = {zone for zone in pool.zones if ("StatefulSet", pool.set_name(zone)) in retemplated}
     pods = (
         replace(each, is_updated=False) if each.zone in zones else each for each in observed.pods
     )
@@ -277,7 +278,13 @@ def _is_storage(pool: Pool, body: Object) -> bool:
         return False
     full: str = body["metadata"]["name"]
     name, _, ordinal = full.removeprefix(f"{DATA}-").rpartition("-")
-    return ordinal.isdecimal() and name == naming.stateful_set_name(pool.name, _zone(body))
+    return ordinal.isdecimal() and name == pool.set_name(_zone(body))
+
+
+def _is_earlier(pool: Pool, claim: Object) -> bool:
+    if (generation := generation_of(claim)) >= pool.storage_generation or is_ending(claim):
+        return False
+    return _is_storage(replace(pool, storage_generation=generation), claim)
 
 
 def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
@@ -393,6 +400,7 @@ def _observed_claim(pool: Pool, claim: Object) -> ObservedClaim:
         predates_template=naming.FORMER_TEMPLATE_ANNOTATION in annotations,
         is_spare=naming.SPARE_ANNOTATION in annotations,
         birth=annotations.get(naming.BIRTH_ANNOTATION, ""),
+        successor=annotations.get(naming.SUCCESSOR_ANNOTATION, ""),
     )
 
 

@@ -7,7 +7,7 @@ be broken off anywhere, and begin again in another process.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -22,6 +22,7 @@ from stator_operator.metrics import PoolMetrics
 from stator_operator.pools.apply import CLAIM, Writer, write_refused
 from stator_operator.pools.deleted_tables import sync_deleted_tables
 from stator_operator.pools.finalizing import finalize
+from stator_operator.pools.generations import Handover, present_generation
 from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.issuer_change import certificate_objects, certificates_of
 from stator_operator.pools.left_pools import end_if_empty, left_by
@@ -78,6 +79,7 @@ class PoolReconcile:
     """The reconcile of pools.
 
     `clock` gives seconds that nobody sets, and `wall` the time of day, as statuses have it.
+    `handover` plans whatever concerns more than the present generation of storage.
     """
 
     observer: Observer
@@ -86,6 +88,7 @@ class PoolReconcile:
     settings: PodSettings
     clock: Callable[[], float]
     wall: Callable[[], datetime]
+    handover: Callable[[Pool, PoolObservation, ObservedPool], Awaitable[Handover]]
     namespaces: tuple[str, ...] | None = None  # those that are served; None: all
     missing: Mapping[PoolName, list[str]] = field(default_factory=dict)  # `ObjectRecords.missing`
     full: Mapping[PoolName, list[str]] = field(default_factory=dict)  # `ObjectRecords.full`
@@ -151,7 +154,7 @@ class PoolReconcile:
         observed = await self.observer.with_unheard_problems(found, observed)
         stays = None
         is_held = pool.is_in_maintenance or foreign_claims(pool, found.of_kind(CLAIM))
-        if (table_name := left_by(found.body)) and not is_held:
+        if (table_name := left_by(found.body)) and not (is_held or observed.earlier_claims):
             if (stays := await end_if_empty(table_name, found, observed, self.writer)) is None:
                 return None
         return await self._converge(key, pool, found, observed, stays)
@@ -174,10 +177,8 @@ class PoolReconcile:
             record = record_of(pool, observed, before)
             pool = replace(pool, pods_by_zone=record.pods)  # A new decision is written first.
             scaled = await self._scale(key, found, pool, observed, record)
-        obstacle = obstacle_to_changes(pool, found)
-        wanted = plan(pool, observed) if obstacle is None else Plan(waiting=(obstacle,))
-        if obstacle is None and not pool.is_in_maintenance:
-            plan_birth(pool, observed, self.wall().timestamp(), wanted)
+        handover = await self.handover(pool, found, observed)
+        wanted = self._plan(pool, found, observed, handover)
         wanted.do(*tie_requests(found.of_kind("Pod")))
         wanted = with_release(pool, wanted, found.children, is_queued=roll.queued is not None)
         found, secrets = await self._plan_secrets(key, pool, found, observed)
@@ -196,14 +197,9 @@ class PoolReconcile:
         now = time_text(self.wall())
         missing = missing_conditions(found.body, self.missing.get((key.namespace, key.name)))
         missing += recorded_conditions(found.body, self.full.get((key.namespace, key.name), ()))
+        further = *upgrading, *finalized, *quota_conditions(found.body, found.facts), *missing
         status = pool_status(
-            pool,
-            observed,
-            done,
-            before,
-            now,
-            scaled,
-            (*upgrading, *finalized, *quota_conditions(found.body, found.facts), *missing),
+            pool, observed, done, before, now, scaled, (*further, *handover.conditions)
         )
         await self.status_writer.write(found.body, status)
         if observed.nodes is not None or "hasTables" in status:  # It has served.
@@ -211,7 +207,22 @@ class PoolReconcile:
             await self.writer.note(found.body, INVENTORY_ANNOTATION, inventory)
         if observed.unborn is not None:
             return UNBORN_SECONDS
-        return AGAIN_SECONDS if _is_under_way(done, status) or not is_told else None
+        is_under_way = handover.conditions or _is_under_way(done, status) or not is_told
+        return AGAIN_SECONDS if is_under_way else None
+
+    def _plan(
+        self, pool: Pool, found: PoolObservation, observed: ObservedPool, handover: Handover
+    ) -> Plan:
+        if (obstacle := obstacle_to_changes(pool, found)) is not None:
+            return Plan(waiting=(obstacle,))
+        if pool.is_in_maintenance:
+            return plan(pool, observed)
+        if handover.changes_generation:
+            return Plan(handover.actions)
+        wanted = plan(pool, observed)
+        plan_birth(pool, observed, self.wall().timestamp(), wanted)
+        wanted.do(*handover.actions)
+        return wanted
 
     def _rest_of_restore(self, key: Key, found: PoolObservation) -> Waiting | None:
         """Return what a restored pool still waits for, before anything is created for it."""
@@ -273,7 +284,8 @@ class PoolReconcile:
             tuple(each.name for each in observed.claims),
         )
         now = self.wall().timestamp()
-        return found, plan_secrets(pool, found.secrets, now, observed.claims, issued)
+        claims = *observed.claims, *observed.earlier_claims
+        return found, plan_secrets(pool, found.secrets, now, claims, issued)
 
     async def _with_certificates(
         self, key: Key, pool: Pool, found: PoolObservation
@@ -348,7 +360,8 @@ class PoolReconcile:
         pool = pool_of(found.body, self.settings, next(filter(None, ids), None))
         services = (each["metadata"] for each in found.of_kind("Service"))
         certified = (it["name"] for it in services if naming.CERTIFIED_LABEL in it["labels"])
-        return replace(pool, certified=tuple(sorted(certified)))
+        generation = present_generation(name, found.children.values())
+        return replace(pool, certified=tuple(sorted(certified)), storage_generation=generation)
 
     def _whole_seconds(self, pool: Pool, found: PoolObservation) -> float:
         """Return how long every partition has had its replicas, as far as this process has seen."""

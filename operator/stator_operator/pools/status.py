@@ -102,7 +102,7 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
     pods = [each for each in observed.pods if each.zone == zone]
     return {
         "name": zone,
-        "statefulSet": naming.stateful_set_name(pool.name, zone),
+        "statefulSet": pool.set_name(zone),
         "pods": len(pods),
         "readyPods": sum(each.serves for each in pods),
         "updatedPods": sum(each.is_updated for each in pods),
@@ -160,6 +160,7 @@ def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
 def _doing(pool: Pool, plan: Plan, observed: ObservedPool) -> tuple[str, str] | None:
     """Return the reason and the message for the most telling action of the plan."""
     emptied = {each.name for each in observed.claims if each.departure is Departure.EMPTY}
+    emptied |= {each.name for each in observed.earlier_claims}
     migrating = {each.uid for each in observed.sets if needs_new_volumes(pool, each)}
     for action in plan.actions:
         match action:
@@ -259,7 +260,7 @@ def _lack(pool: Pool, zone: str, observed: ObservedPool) -> str:
     """Return a clause for a message, about a pod or volume whose refusal only Events explain."""
     pods, present = [each for each in observed.pods if each.zone == zone], observed.set_of(zone)
     if present is not None and len(pods) < present.pods:
-        name = naming.stateful_set_name(pool.name, zone)
+        name = pool.set_name(zone)
         return f"; if a pod stays missing, `kubectl describe statefulset {name}` says why"
     for pod in pods:
         if (

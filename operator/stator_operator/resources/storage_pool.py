@@ -178,7 +178,7 @@ class Pool:
     a pod's machine or volume be out of reach before the pod gets another. `is_suspended`: no pods
     at all, for now. `is_in_maintenance`: nothing of it is changed. `pods_by_zone`: what auto
     scaling has decided; it goes before `pods_per_zone`. `certified`: the Services of caches that
-    show the pool's certificate.
+    show the pool's certificate. `storage_generation`: which StatefulSets and claims are meant.
     """
 
     name: str
@@ -234,6 +234,7 @@ class Pool:
     gateway_scaling: GatewayScaling | None = None
     pods_by_zone: dict[str, int] = field(default_factory=dict)
     certified: tuple[str, ...] = ()
+    storage_generation: int = 0
     moves_per_pod: int | None = None  # None: the image's own default, as for the next
     move_bytes_per_second: int | None = None
 
@@ -241,6 +242,10 @@ class Pool:
     def certificate_names(self) -> tuple[str, ...]:
         own = naming.certificate_names(self.name, self.namespace, self.certified)
         return tuple(dict.fromkeys((*own, *self.gateway_service.get("dnsNames", ()))))
+
+    def set_name(self, zone: str) -> str:
+        """Name the StatefulSet of a zone."""
+        return naming.stateful_set_name(self.name, zone, self.storage_generation)
 
     def pods_in(self, zone: str) -> int:
         """Return how many storage pods a zone is to have."""

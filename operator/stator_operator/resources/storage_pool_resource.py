@@ -195,7 +195,7 @@ STATUS = status_schema(
         "clusterId": Text(
             "What the pods of this pool know each other by. It outlives the object.", 64
         ),
-        "incarnation": Text("The birth that the pool's data stems from.", 64),
+        "incarnation": Text("The birth that the pool's data stems from.", 128),
         "podsPerZone": Integer("How many storage pods the zone with the fewest has.", 0),
         "hasTables": Boolean(
             "Whether it had tables when a supervisor last answered. It is then protected from"

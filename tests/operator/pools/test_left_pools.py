@@ -1,5 +1,7 @@
 """The own pool of a deleted Table stays for as long as it keeps the table."""
 
+from functools import partial
+
 import pytest
 
 from fake_cluster import NOON, pool_body
@@ -15,6 +17,7 @@ from stator_operator.kubernetes.errors import Conflict
 from stator_operator.kubernetes.kinds import new_object
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.reconcile import PoolReconcile
+from stator_operator.quorum_recovery.observing import recovery_handover
 from stator_operator.tables.adoption import TableAdoption
 from support.small_cluster import CALLER, CLUSTER
 from support.table_bodies import create_body
@@ -46,7 +49,9 @@ def after_deletion(scene, kept_seconds=600):
 
 async def pool_stays(kept):
     parts = kept.pools, kept.reconcile.writer, kept.reconcile.status_writer, SETTINGS
-    await PoolReconcile(*parts, lambda: 0.0, lambda: NOON)(Key("StoragePool", NAMESPACE, "music"))
+    handover = partial(recovery_handover, kept.pools, lambda: NOON)
+    reconcile = PoolReconcile(*parts, lambda: 0.0, lambda: NOON, handover)
+    await reconcile(Key("StoragePool", NAMESPACE, "music"))
     assert (POOL in kept.server.objects) == bool(kept.server.of("PersistentVolumeClaim"))
     return POOL in kept.server.objects
 

@@ -21,7 +21,7 @@ def log_level(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> int:
         words.append(f"--minutes={settings.minutes}")
     answer = ask(kubectl, view, "log-level", *words)
     # The supervisor cannot know a pod that has no link to any storage node, but Kubernetes does.
-    hosts = {each["Host"] for each in answer["Processes"]}
+    hosts = {each["Host"] for each in answer["Processes"]} | set(view.earlier_pods)
     for pod in view.pods:
         name = pod["metadata"]["name"]
         is_named = any(

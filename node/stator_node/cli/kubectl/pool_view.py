@@ -18,6 +18,7 @@ from stator_node.printing import aligned
 Object = dict[str, Any]
 
 POOL_LABEL = "stator.dev/pool"
+GENERATION_LABEL = "stator.dev/storage-generation"
 COMPONENT_LABEL = "app.kubernetes.io/component"
 
 
@@ -43,6 +44,13 @@ class PoolView:
     def pods_of(self, component: str) -> list[Object]:
         return [each for each in self.pods if label_of(each, COMPONENT_LABEL) == component]
 
+    @property
+    def earlier_pods(self) -> list[str]:
+        """The names of the storage pods that a later generation has taken over from."""
+        pods = self.pods_of("storage")
+        newest = max(map(generation_of, pods), default=0)
+        return [pod["metadata"]["name"] for pod in pods if generation_of(pod) < newest]
+
     def with_pod_names(self) -> PoolView:
         """The supervisor's answer, with the pod of each node in its `pod`; None: it has none."""
         if self.cluster is None:
@@ -65,7 +73,12 @@ class PoolView:
         return found[0] if found else name
 
     def storage_pod(self, name: str) -> str:
-        """The storage pod of that name. Raises NoSuchPod."""
+        """The storage pod of that name, if it is of the present generation. Raises NoSuchPod."""
+        if name in self.earlier_pods:
+            raise NoSuchPod(
+                f"other pods have taken over from {name}, which stays as it is: see the pool's"
+                " conditions in `kubectl stator status`"
+            )
         names = sorted(each["metadata"]["name"] for each in self.pods_of("storage"))
         if name not in names:
             raise NoSuchPod(f"pool {self.name} has no storage pod {name!r}, but {names}")
@@ -117,10 +130,12 @@ def _head(view: PoolView) -> str:
 
 def _pods(view: PoolView) -> str:
     rows = [("POD", "COMPONENT", "READY", "RESTARTS", "NODE")]
+    earlier = view.earlier_pods
     for each in view.pods:
         pod = _pod_of(each)
         ready = "yes" if pod["ready"] else "no"
         component = pod["component"] + (" (leads)" if pod["name"] == view.leader else "")
+        component += " (earlier)" if pod["name"] in earlier else ""
         cells = (pod["name"], component, ready, f"{pod['restarts']}", pod["node"] or "none")
         rows.append(cells)
     return aligned(rows) if view.pods else "It has no pods.\n"
@@ -150,6 +165,11 @@ def _with_pods_for_addresses(cluster: Object) -> Object:
 def label_of(made: Object, name: str) -> str:
     labels: dict[str, str] = made["metadata"].get("labels") or {}
     return labels.get(name, "")
+
+
+def generation_of(pod: Object) -> int:
+    number = label_of(pod, GENERATION_LABEL)
+    return int(number) if number.isdecimal() else 0
 
 
 def _addresses(pod: Object) -> list[str]:

@@ -201,8 +201,8 @@ class OperatorRequests:
         epoch, now = self._supervisor.leadership.epoch, self._clock.now()
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
-        facts["incarnation"] = self._view.links.hello.incarnation.name
-        facts["excluded_pods"] = []
+        incarnation = self._view.links.hello.incarnation
+        facts |= {"incarnation": incarnation.name, "is_provisional": incarnation.is_provisional}
         unseen = [] if self._tables is None else self._tables.unseen_kept()
         facts["unseen_kept"] = sorted({name for name, _ in unseen})
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}

@@ -16,7 +16,6 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from stator_core.times import time_text
-from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.demand import (
@@ -84,7 +83,7 @@ def _awaited(pool: Pool, observed: ObservedPool, memory: Memory, now: float) -> 
 
 def _pod_name(pool: Pool, zone: str, number: int) -> str:
     """Return the name of a zone's pod, counted from one."""
-    return f"{naming.stateful_set_name(pool.name, zone)}-{number - 1}"
+    return f"{pool.set_name(zone)}-{number - 1}"
 
 
 def _waits(message: str) -> Condition:

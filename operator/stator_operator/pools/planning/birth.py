@@ -4,7 +4,7 @@
 
 Invariants: a birth is given only when every claim records it, so a repeat names the same nodes, and
 new empty volumes can never satisfy it. While a claim or the status names an incarnation, there is
-no other birth. Only a person discards one.
+no other birth. Only a person discards one. Nor is there any while an earlier generation has claims.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def plan_birth(pool: Pool, observed: ObservedPool, now: float, draft: Plan) -> N
         running = (pod for pod in observed.supervisors.pods if not pod.is_ending)
         draft.do(*(Delete("Pod", pod.name, pod.uid) for pod in running))
         _write(None, observed, draft)
-    elif observed.unborn is not None:
+    elif observed.unborn is not None and not observed.earlier_claims:
         _plan_unborn(pool, observed, observed.unborn, recorded, now, draft)
 
 

@@ -8,7 +8,6 @@ itself takes the next pod.
 
 from __future__ import annotations
 
-from stator_operator import naming
 from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.planning.sets import pods_to_have
 from stator_operator.resources.storage_pool import Pool
@@ -40,7 +39,7 @@ def absence_of_pods(pool: Pool, observed: ObservedPool, *besides: str) -> str | 
 
 def _pods_due(pool: Pool, zone: str, observed: ObservedPool) -> list[str]:
     """Return the pods of a zone's set, and those that the same plan is about to add."""
-    present, name = observed.set_of(zone), naming.stateful_set_name(pool.name, zone)
+    present, name = observed.set_of(zone), pool.set_name(zone)
     count = max(0 if present is None else present.pods, pods_to_have(pool, zone, observed))
     return [f"{name}-{ordinal}" for ordinal in range(count)]
 

@@ -37,7 +37,7 @@ def inventory_text(pool: Pool, observed: ObservedPool, conditions: Iterable[Cond
     """Return the annotation's value. It leaves out the claims that hold nothing."""
     claims = [
         each.name
-        for each in observed.claims
+        for each in (*observed.claims, *observed.earlier_claims)
         if not (each.is_ending or each.is_unprovided or each.departure is Departure.EMPTY)
     ]
     noted = {"name": pool.name, "uid": pool.uid, "claims": sorted(claims)}

@@ -136,7 +136,7 @@ class Migration:
 
     def _pod_names(self, zone: str) -> list[str]:
         """Return the names of a zone's pods, and last that of its spare pod."""
-        name = naming.stateful_set_name(self._pool.name, zone)
+        name = self._pool.set_name(zone)
         return [f"{name}-{ordinal}" for ordinal in range(self._pool.pods_in(zone) + 1)]
 
 

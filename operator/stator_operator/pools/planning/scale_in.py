@@ -14,7 +14,6 @@ ended here.
 from __future__ import annotations
 
 from stator_core.engine.placement.types import Configuration
-from stator_operator import naming
 from stator_operator.pools.evidence import (
     NOBODY_ANSWERS,
     copies_elsewhere,
@@ -173,7 +172,7 @@ def _zone_obstacle(pool: Pool, zone: str, observed: ObservedPool) -> tuple[Reaso
     taking: dict[str, list[ObservedNode]] = {}
     for other in pool.zones:
         for ordinal in range(pool.pods_in(other)):
-            name = f"{naming.stateful_set_name(pool.name, other)}-{ordinal}"
+            name = f"{pool.set_name(other)}-{ordinal}"
             if not observed.is_heard(name):
                 return Reason.SCALE_IN_WAITS, f"{what}: pod {name} does not serve yet"
             taking.setdefault(other, []).extend(observed.nodes_of(name))

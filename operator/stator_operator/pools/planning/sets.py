@@ -46,7 +46,7 @@ def is_foreign(pool: Pool, present: ObservedSet | None) -> bool:
 
 def plan_set(pool: Pool, zone: str, pods: int, observed: ObservedPool, draft: Plan) -> None:
     """Plan to bring a zone's StatefulSet to the spec, with so many pods."""
-    name = naming.stateful_set_name(pool.name, zone)
+    name = pool.set_name(zone)
     present = observed.set_of(zone)
     if is_foreign(pool, present):
         draft.wait(Reason.NAME_TAKEN, taken_text("StatefulSet", name))

@@ -7,7 +7,6 @@ volume on the same lost machine is.
 
 from __future__ import annotations
 
-from stator_operator import naming
 from stator_operator.pools.evidence import lack_of_copies, may_be_sound
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPod, ObservedPool
 from stator_operator.pools.planning.actions import Plan, Reason
@@ -18,7 +17,7 @@ SPARES_MAX = 4  # While a zone's storage driver is down, every new volume is out
 
 
 def spares_needed(pool: Pool, zone: str, observed: ObservedPool) -> int:
-    pods, set_name = pool.pods_in(zone), naming.stateful_set_name(pool.name, zone)
+    pods, set_name = pool.pods_in(zone), pool.set_name(zone)
     names = [f"{set_name}-{ordinal}" for ordinal in range(pods + SPARES_MAX)]
     regular, spares = names[:pods], list(enumerate(names[pods:], 1))
     if all(_takes_replicas(name, observed) for name in regular):

@@ -107,6 +107,17 @@ def test_only_storage_pods_are_replaced(view: PoolView) -> None:
         view.storage_pod("default-supervisor-0")
 
 
+def test_a_pod_of_an_earlier_generation_is_marked_and_not_replaced(view: PoolView) -> None:
+    later = sample.pod("default-a-x1-0", "storage", "10.0.9.9")
+    later["metadata"]["labels"]["stator.dev/storage-generation"] = "1"
+    both = PoolView(view.pool, (*view.pods, later))
+
+    assert describe(both).count("storage (earlier)") == len(view.pods_of("storage"))
+    assert both.storage_pod("default-a-x1-0") == "default-a-x1-0"
+    with pytest.raises(NoSuchPod, match="other pods have taken over from default-a-0"):
+        both.storage_pod("default-a-0")
+
+
 def test_programs_get_it_all(view: PoolView) -> None:
     told = view.to_json()
 

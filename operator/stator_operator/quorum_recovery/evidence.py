@@ -1,0 +1,78 @@
+"""The evidence on which a recovery's volumes are deleted. Pure.
+
+An empty pod of one generation may have joined the pool that runs on another. Its volume goes only
+when that pool has nothing on it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from stator_operator.pools.evidence import VolumeEvidence
+from stator_operator.pools.observation import ObservedClaim
+from stator_operator.quorum_recovery.observation import ObservedRecovery
+
+
+@dataclass(frozen=True, slots=True)
+class ResultAccepted(VolumeEvidence):
+    plan_id: str
+
+    @property
+    def reason(self) -> str:
+        return f"a person has accepted the result of recovery {self.plan_id}"
+
+
+def is_accepted(recovery: ObservedRecovery) -> bool:
+    return recovery.state_of(recovery.plan_id) == "ACCEPTED"
+
+
+def result_accepted(recovery: ObservedRecovery) -> list[ResultAccepted] | None:
+    """Return the evidence for the claims of all earlier generations, the sources' last."""
+    claims, sources = recovery.present.earlier_claims, recovery.sources
+    if not is_accepted(recovery) or not _hold_nothing(claims, recovery):
+        return None
+    ordered = sorted(claims, key=lambda claim: claim in sources)
+    return [ResultAccepted(claim.name, claim.uid, recovery.plan_id) for claim in ordered]
+
+
+@dataclass(frozen=True, slots=True)
+class CopyCancelled(VolumeEvidence):
+    plan_id: str
+
+    @property
+    def reason(self) -> str:
+        return f"recovery {self.plan_id} was cancelled before its copy served"
+
+
+def is_cancelled(recovery: ObservedRecovery) -> bool:
+    """Return whether the supervisor says so, or the sources do.
+
+    No supervisor may be leading. But seals are final before a copy serves, so a source that has its
+    data and has lost its seal proves that the copy never will.
+    """
+    if not (plan_id := recovery.plan_id):
+        return False
+    if recovery.state_of(plan_id) == "CANCELLED" and recovery.present.incarnation is None:
+        return True
+    if any(word.seal == plan_id for word in recovery.words.values()):
+        return False
+    words = [word for word in map(recovery.word_of, recovery.sources) if word.may_have_served]
+    return any(not recovery.is_superseded(word.incarnation) for word in words)
+
+
+def copy_cancelled(recovery: ObservedRecovery) -> list[CopyCancelled] | None:
+    """Return the evidence for the present claims, and for earlier ones that the copy has used."""
+    present = recovery.present
+    claims = tuple(claim for claim in present.claims if not claim.is_ending)
+    if not is_cancelled(recovery) or not _hold_nothing(claims, recovery):
+        return None
+    if present.incarnation is None and any(
+        claim.birth or recovery.word_of(claim).may_have_served for claim in claims
+    ):
+        return None  # It has joined the earlier pool, and no supervisor says what it holds.
+    used = [claim for claim in present.earlier_claims if recovery.word_of(claim).is_provisional]
+    return [CopyCancelled(claim.name, claim.uid, recovery.plan_id) for claim in (*claims, *used)]
+
+
+def _hold_nothing(claims: tuple[ObservedClaim, ...], recovery: ObservedRecovery) -> bool:
+    return all(node.is_given_up and not node.replicas for node in recovery.nodes_on(claims))
