@@ -149,7 +149,6 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
         "moving": 0,
         "largest_partition_bytes": 0,
         "problems": [],
-        "excluded_pods": [],
         "unseen_kept": [],
         "format_level": NEWEST,
         "newest_format_level": NEWEST,

@@ -11,7 +11,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from stator_core.evidence import Evidence
-from stator_core.problems import NODE_EXCLUDED, Cause
+from stator_core.problems import Cause
 from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
 
 NOBODY_ANSWERS = "the supervisor does not answer"
@@ -109,13 +109,6 @@ class MachineDeleted(VolumeEvidence):
         return f"its volume was on Node {self.machine}, which has been deleted"
 
 
-@dataclass(frozen=True, slots=True)
-class ExcludedByRecovery(VolumeEvidence):
-    @property
-    def reason(self) -> str:
-        return "a quorum recovery has excluded its node"
-
-
 def unusable(
     claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool
 ) -> VolumeEvidence | None:
@@ -128,8 +121,6 @@ def may_be_sound(claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool)
 
 
 def _cause(claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool) -> VolumeEvidence | None:
-    if is_excluded(claim, observed):
-        return ExcludedByRecovery(claim.name, claim.uid)
     if claim.is_ending or pod.is_to_be_replaced:
         return ReplacementRequested(claim.name, claim.uid)
     if pod.damage:
@@ -139,22 +130,8 @@ def _cause(claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool) -> Vo
     return None
 
 
-def is_excluded(claim: ObservedClaim, observed: ObservedPool) -> bool:
-    """Return whether the volume is that of a node which a quorum recovery has excluded."""
-    pod = observed.pod_called(claim.pod_name)
-    if pod is None or claim.is_unprovided:
-        return False
-    if pod.refusal.startswith(NODE_EXCLUDED):
-        return True
-    has_no_successor = pod.name in observed.excluded_pods and not observed.nodes_of(pod.name)
-    is_down = pod.lost_seconds is not None or pod.is_unschedulable or bool(pod.damage)
-    return has_no_successor and is_down
-
-
 def lack_of_majority(claim: ObservedClaim, observed: ObservedPool) -> str | None:
     """Return why even a volume that is of no more use must stay."""
-    if is_excluded(claim, observed):
-        return lack_of_leaders(observed)  # No partition that has a leader counts on it.
     if observed.nodes is None:
         return NOBODY_ANSWERS
     node = observed.node_of(claim.pod_name)

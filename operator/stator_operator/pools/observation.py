@@ -263,7 +263,6 @@ class ObservedPool:
     leaderless: int | None = None
     partitions: int | None = None  # of all tables; None: nobody knows
     problems: tuple[PartProblem, ...] = ()
-    excluded_pods: frozenset[str] = frozenset()  # where the nodes ran that a recovery excluded
     largest_partition_bytes: int = 0
     unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
     incarnation: str | None = None  # of the supervisor that leads, unless that is provisional

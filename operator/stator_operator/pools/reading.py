@@ -129,7 +129,6 @@ def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | Non
         incarnation=None if is_provisional else facts["incarnation"],
         partitions=None if is_provisional else facts["partitions"]["total"],
         leaderless=facts["partitions"]["leaderless"],
-        excluded_pods=frozenset(facts["excluded_pods"]),
         largest_partition_bytes=facts["largest_partition_bytes"],
         unseen_kept=tuple(facts["unseen_kept"]),
         problems=tuple(map(PartProblem.from_json, facts["problems"])),

@@ -47,7 +47,6 @@ def unusable(world):
         (with_pod(DOWN, 0, is_to_be_replaced=True), "a person asked"),
         (with_claim(DOWN, POD, is_ending=True), "a person asked"),
         (with_pod(DOWN, 0, refusal="FileDamaged: 7.sst"), "damaged file: 7.sst"),
-        (with_pod(DOWN, 0, refusal="NodeExcluded: why"), "has excluded"),
         (with_claim(DOWN, POD, deleted_machine="m-1"), "Node m-1"),
     ],
 )

@@ -2,9 +2,9 @@
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. The new volume is
 empty, so the pod becomes another node; the old one is given up as soon as the new one answers, and
-the supervisor has the replicas copied. Due after `replaceAfterSeconds`, or at once on request,
-for a damaged file and for an excluded node. A claim that is being deleted says by itself that its
-pod must go. What is leaving anyhow (`scale_in.py`) gets no other volume.
+the supervisor has the replicas copied. Due after `replaceAfterSeconds`, or at once on request
+and for a damaged file. A claim that is being deleted says by itself that its pod must go. What is
+leaving anyhow (`scale_in.py`) gets no other volume.
 
 Invariants: those of `evidence.py`, so a volume that may be sound stays until its replicas have been
 rebuilt, if need be on a spare pod (`spares.py`); one at a time; a serving pod goes only while all
@@ -17,7 +17,6 @@ from __future__ import annotations
 from stator_operator.pools.evidence import (
     VolumeEvidence,
     copies_elsewhere,
-    is_excluded,
     lack_of_copies,
     lack_of_leaders,
     lack_of_majority,
@@ -108,7 +107,7 @@ def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool
         return False
     if claim.departure is not Departure.NONE and claim.ordinal >= pool.pods_in(claim.zone):
         return False  # It leaves; what it holds has its place elsewhere.
-    if claim.is_ending or pod.is_to_be_replaced or pod.damage or is_excluded(claim, observed):
+    if claim.is_ending or pod.is_to_be_replaced or pod.damage:
         return True
     if pod.is_ending or not pod.is_updated:
         return False  # `stuck_pods.py` first tries a new pod with the same volume.
@@ -140,8 +139,6 @@ def _obstacle(
     pool: Pool, claim: ObservedClaim, pod: ObservedPod, observed: ObservedPool
 ) -> str | None:
     """Return why this volume may not go now, even if it is of no more use."""
-    if is_excluded(claim, observed):
-        return lack_of_majority(claim, observed)  # It never serves again, so it waits for no pod.
     # Claims that are being deleted cannot be saved, and would wait for each other for ever.
     away = None if claim.is_ending else volume_that_goes(observed, pod.name)
     if pod.serves:

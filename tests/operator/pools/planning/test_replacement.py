@@ -278,30 +278,10 @@ def test_a_node_is_given_up_only_once():
     assert not draft.actions
 
 
-def after_a_recovery(**pod: object) -> ObservedPool:
-    """The pods of two zones are down, and the supervisor no longer knows their nodes."""
-    world = observed(POOL, lacking=4)
-    for number in (1, 2):
-        world = with_pod(world, number, is_ready=False, **pod)
-    names = frozenset(each.name for each in world.pods[1:])
-    nodes = tuple(each for each in world.nodes if each.pod not in names)
-    return replace(world, nodes=nodes, excluded_pods=names, leaderless=0)
+def test_a_volume_that_its_node_refuses_is_reported_and_goes_on_request() -> None:
+    world = with_pod(observed(POOL, lacking=4), 1, is_ready=False, refusal="NodeExcluded: why")
+    world = replace(world, nodes=tuple(node for node in world.nodes if node.pod != POD))
 
-
-@pytest.mark.parametrize(
-    "pod", [{"lost_seconds": 1.0}, {"refusal": "NodeExcluded: why"}, {"refusal": "FileDamaged: x"}]
-)
-def test_the_volumes_of_excluded_nodes_do_not_wait_for_each_other(pod) -> None:
-    world = after_a_recovery(**pod)
-
-    assert DELETED in doings(world)
-    assert doings(replace(world, leaderless=1)) == []  # It may have that partition's only copy.
-    assert doings(after_a_recovery(is_in_maintenance=True, **pod)) == []
-
-
-def test_the_successor_of_an_excluded_node_keeps_its_volume() -> None:
-    assert doings(after_a_recovery()) == []
-    assert DELETED not in doings(
-        with_claim(after_a_recovery(lost_seconds=1.0), POD, is_unprovided=True)
-    )
-    assert doings(replace(lost(1.0), excluded_pods=frozenset((POD,)), leaderless=0)) == []
+    assert doings(world) == []
+    assert [waiting.reason for waiting in plan(POOL, world).waiting] == [Reason.POD_REFUSES]
+    assert DELETED in doings(with_pod(world, 1, is_to_be_replaced=True))
