@@ -11,13 +11,18 @@ import pytest
 
 from gateways import TABLE, create_table
 from operators import OperatorProcess, define_resources
-from pools import LIFE_SECONDS, ZONES, Pool
+from pools import LIFE_SECONDS, POOL, ZONES, Pool
 from resource_changes import an_object
 from stator_operator import naming
 from support.blackbox import surely, wait_for
 
 ITEMS = 40
-KEY = {"name": "pk", "type": "S"}
+TABLE_SPEC = {
+    "tableName": TABLE,
+    "pool": POOL,
+    "attributeDefinitions": [{"attributeName": "pk", "attributeType": "S"}],
+    "keySchema": [{"attributeName": "pk", "keyType": "HASH"}],
+}
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(900, func_only=True)]
 
@@ -82,11 +87,9 @@ def count(pool):
 def test_the_pool_is_copied_in_one_zone_and_keeps_its_old_claims_until_that_is_accepted(
     pool, operator
 ):
-    table = an_object("Table", {"pool": pool.name, "tableName": TABLE, "partitionKey": KEY})
-    pool.kubectl.apply(table, namespace=pool.namespace)
-    table_name = table["metadata"]["name"]
-    table_of = lambda: pool.kubectl.get("table", table_name, pool.own)["status"]
-    pool.kubectl.wait("condition=Ready", "table", table_name, pool.own)
+    pool.kubectl.apply(an_object("Table", TABLE_SPEC, "history"), namespace=pool.namespace)
+    table_of = lambda: pool.kubectl.get("table", "history", pool.own)["status"]
+    pool.kubectl.wait("condition=Ready", "table", "history", pool.own)
     put(pool, "before")
     plugin(pool, "recover", code=1)
     (gateway,) = pool.of_component(naming.GATEWAY).values()
@@ -119,7 +122,7 @@ def test_the_pool_is_copied_in_one_zone_and_keeps_its_old_claims_until_that_is_a
 
     pool.wait_until_well()
     wait_for(lambda: table_of()["tableId"] != table_id or None, "the Table follows", LIFE_SECONDS)
-    pool.kubectl.wait("condition=Ready", "table", table_name, pool.own)
+    pool.kubectl.wait("condition=Ready", "table", "history", pool.own)
     assert f"--accept {plan_id}" in plugin(pool, "status")
     assert set(pool.uids("pvc").values()) > claims
 
