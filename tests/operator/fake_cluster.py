@@ -142,6 +142,7 @@ def pool_facts(cluster_id, nodes=(), lacking=0, settings=SETTINGS_AT_FIRST, **mo
         "control": {"epoch": 1, "supervisor": "s"},
         "incarnation": incarnation_of_migrated(cluster_id),
         "is_provisional": False,
+        "is_store_away": False,
         "recoveries": [],
         "nodes": list(nodes),
         "partitions": {"total": 0, "leaderless": 0, "lacking": lacking},

@@ -143,7 +143,7 @@ class RealSupervisor:
         )
         said = pool_facts(CLUSTER)
         self._requests.more_facts = lambda: {
-            name: said[name] for name in ("deleted_tables", "quotas", "teams")
+            name: said[name] for name in ("deleted_tables", "quotas", "teams", "recoveries")
         }
         self.is_away = False
         parts = cluster.store, cluster.catalog, cluster.tables, clock

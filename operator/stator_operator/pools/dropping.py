@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.pools.evidence import NeverProvided, PoolEmptied, VolumeEvidence
+from stator_operator.pools.evidence import PoolEmptied, VolumeEvidence
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.supervisor_client import SupervisorAddress
 
@@ -56,11 +56,7 @@ class Dropping:
         logger.warning("pool %s/%s is deleted, because its table is gone", self.namespace, name)
 
     async def _audit(self, evidence: VolumeEvidence) -> None:
-        """Have the supervisor audit a deletion.
-
-        A claim without a volume is left out, because the control store may be waiting for its pod.
-        """
-        if self.supervisor is None or isinstance(evidence, NeverProvided):
+        if self.supervisor is None or not evidence.is_audited:
             return
         members = {
             "volume": evidence.claim,

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
+from typing import ClassVar
 
 from stator_core.evidence import Evidence
 from stator_core.problems import Cause
@@ -23,10 +24,13 @@ class VolumeEvidence(Evidence):
 
     claim: str
     uid: str
+    is_audited: ClassVar[bool] = True
 
 
 @dataclass(frozen=True, slots=True)
 class NeverProvided(VolumeEvidence):
+    is_audited: ClassVar[bool] = False  # The control store may be waiting for its pod.
+
     @property
     def reason(self) -> str:
         return "it has never had a volume"

@@ -265,7 +265,7 @@ class ObservedPool:
     problems: tuple[PartProblem, ...] = ()
     largest_partition_bytes: int = 0
     unseen_kept: tuple[str, ...] = ()  # kept tables that lack their key, or a leader of some part
-    incarnation: str | None = None  # of the supervisor that leads, unless that is provisional
+    incarnation: str | None = None  # of a leader that has its store, and is not provisional
     earlier_claims: tuple[ObservedClaim, ...] = ()  # of earlier generations, and not being deleted
     unborn: Unborn | None = None
 

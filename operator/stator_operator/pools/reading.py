@@ -126,7 +126,7 @@ def _with_facts(observed: ObservedPool, facts: dict[str, Any], leader: str | Non
         archive=_archive(facts["archive"]) if "archive" in facts else None,
         keys=_keys(facts["encryption"]) if "encryption" in facts else None,
         moving=facts["moving"],
-        incarnation=None if is_provisional else facts["incarnation"],
+        incarnation=None if is_provisional or facts["is_store_away"] else facts["incarnation"],
         partitions=None if is_provisional else facts["partitions"]["total"],
         leaderless=facts["partitions"]["leaderless"],
         largest_partition_bytes=facts["largest_partition_bytes"],

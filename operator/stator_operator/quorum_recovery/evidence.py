@@ -7,6 +7,7 @@ when that pool has nothing on it.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import ClassVar
 
 from stator_operator.pools.evidence import VolumeEvidence
 from stator_operator.pools.observation import ObservedClaim
@@ -23,7 +24,7 @@ class ResultAccepted(VolumeEvidence):
 
 
 def is_accepted(recovery: ObservedRecovery) -> bool:
-    return recovery.state_of(recovery.plan_id) == "ACCEPTED"
+    return recovery.result_serves and recovery.state_of(recovery.plan_id) == "ACCEPTED"
 
 
 def result_accepted(recovery: ObservedRecovery) -> list[ResultAccepted] | None:
@@ -38,6 +39,7 @@ def result_accepted(recovery: ObservedRecovery) -> list[ResultAccepted] | None:
 @dataclass(frozen=True, slots=True)
 class CopyCancelled(VolumeEvidence):
     plan_id: str
+    is_audited: ClassVar[bool] = False  # The earlier pool still lacks its control store.
 
     @property
     def reason(self) -> str:
@@ -52,7 +54,7 @@ def is_cancelled(recovery: ObservedRecovery) -> bool:
     """
     if not (plan_id := recovery.plan_id):
         return False
-    if recovery.state_of(plan_id) == "CANCELLED" and recovery.present.incarnation is None:
+    if recovery.state_of(plan_id) == "CANCELLED":
         return True
     if any(word.seal == plan_id for word in recovery.words.values()):
         return False

@@ -84,6 +84,11 @@ class ObservedRecovery:
     def other_pods(self) -> list[ObservedPod]:
         return [pod for generation in self.others.values() for pod in generation.pods]
 
+    @property
+    def result_serves(self) -> bool:
+        """Whether the pool that serves is the copy of the sources. Only that lists their plan."""
+        return bool(self.present.incarnation) and self.state_of(self.plan_id) is not None
+
     def state_of(self, plan_id: str) -> str | None:
         return next((status.state for status in self.statuses if status.plan_id == plan_id), None)
 

@@ -19,6 +19,9 @@ from stator_operator.quorum_recovery.observation import ObservedRecovery, PodWor
 from stator_operator.quorum_recovery.plan import plan_handover
 from stator_operator.resources.storage_pool import Pool
 
+# A rewound node gives no report, so a supervisor may not know of its seal.
+MAY_BE_SEALED = Cause.VOLUME_SEALED.value, Cause.VOLUME_REWOUND.value
+
 
 async def recovery_handover(
     observer: Observer,
@@ -36,8 +39,7 @@ async def recovery_handover(
     listed = found.facts["recoveries"] if found.facts and present.nodes is not None else ()
     statuses = tuple(map(RecoveryStatus.from_json, listed))
     recovery = ObservedRecovery(pool, present, others, {}, statuses, _cut_off(pool, found))
-    is_sealed = any(problem.cause == Cause.VOLUME_SEALED.value for problem in present.problems)
-    if is_sealed or recovery.sources:
+    if recovery.sources or any(problem.cause in MAY_BE_SEALED for problem in present.problems):
         recovery = replace(recovery, words=await _words(observer, found, recovery))
     return plan_handover(recovery, found.children)
 

@@ -49,7 +49,7 @@ def plan_handover(recovery: ObservedRecovery, children: Present) -> Handover:
         return _acceptance(recovery, children)
     actions = [*_mark_further_sources(recovery), *_keep_earlier_sets(recovery, children)]
     actions += _release_stranded(recovery)
-    if recovery.present.incarnation:
+    if recovery.result_serves:
         actions += _vacate(recovery.present.earlier_claims, recovery)
     if recovery.sources:
         actions += (Delete("Pod", name, uid) for name, uid in recovery.cut_off)
@@ -59,14 +59,15 @@ def plan_handover(recovery: ObservedRecovery, children: Present) -> Handover:
 def _beginning(recovery: ObservedRecovery) -> Handover | None:
     """Begin a generation if a pod of the present one is sealed.
 
-    A volume of a pool that has been superseded long ago is sealed too, and begins nothing.
+    A pod that has missed a cancellation is sealed too, and so is a volume from before an earlier
+    recovery. Neither begins anything.
     """
     open_plans = {status.plan_id for status in recovery.statuses if status.is_open}
     generation = max((recovery.pool.storage_generation, *recovery.others)) + 1
     for claim in recovery.present.claims:
         word = recovery.word_of(claim)
-        is_current = word.seal in open_plans or not recovery.is_superseded(word.incarnation)
-        if word.seal and is_current and not claim.is_ending:
+        is_lost = not (recovery.present.incarnation or recovery.is_superseded(word.incarnation))
+        if word.seal and (is_lost or word.seal in open_plans) and not claim.is_ending:
             text = f"recovery {word.seal} has sealed pod {claim.pod_name}: the pool needs new pods"
             mark = _mark(claim, successor_text(generation, word.seal))
             return Handover((mark,), _said("SourcesSealed", text), changes_generation=True)
@@ -214,14 +215,20 @@ def _progress(recovery: ObservedRecovery) -> tuple[Condition, ...]:
         return _progress_of(open_statuses[-1])
     if not (earlier := recovery.present.earlier_claims):
         return ()
-    if not recovery.plan_id or recovery.present.incarnation:
+    present, cancel = recovery.present, f"`{COMMAND} --cancel {recovery.plan_id}`"
+    if any(
+        recovery.word_of(claim).incarnation == present.incarnation for claim in recovery.sources
+    ):
+        text = f"the pool has its majority again, so nothing is copied: run {cancel}"
+        return _said("SourcesSealed", text)
+    if not recovery.plan_id or present.incarnation:
         names = ", ".join(sorted(claim.name for claim in earlier))
         text = f"no recovery is known to be done with the claims {names}: delete them when you are"
         return _said("EarlierClaimsKept", text)
-    if any(claim.birth for claim in recovery.present.claims):
+    if any(claim.birth > max(source.birth for source in earlier) for claim in present.claims):
         text = f"the sources of recovery {recovery.plan_id} are kept, and no supervisor answers"
         return _said("AcceptanceAwaited", text)
-    return _said("SourcesSealed", _before_copy(recovery))
+    return _said("SourcesSealed", f"{_before_copy(recovery)}. To give it up, run {cancel}")
 
 
 def _before_copy(recovery: ObservedRecovery) -> str:
@@ -232,7 +239,7 @@ def _before_copy(recovery: ObservedRecovery) -> str:
             f". One zone is enough, if it has room beside the earlier pods. Pod {pod.name} does not"
             f" start: {pod.refusal or pod.obstacle}"
         )
-    return f"{text}. To give it up, run `{COMMAND} --cancel {recovery.plan_id}`"
+    return text
 
 
 def _progress_of(status: RecoveryStatus) -> tuple[Condition, ...]:

@@ -16,7 +16,7 @@ from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.kubernetes.kinds import is_ending
 from stator_operator.objects.pod import HEALTH_PORT
-from stator_operator.pools.supervisor_client import SupervisorAway
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 from support import virtual_hosts
 
 FIRST = new_incarnation(0, "0" * 16)
@@ -73,7 +73,8 @@ class RecoveredPool:
         self.audited = []
         self.writes, self.killed_at, self.downtime = 0, None, 0
         self._absence = self._waited = 0
-        self._copied_plan = ""
+        self._copied_plans = {}  # by the incarnation that was born for each
+        self._has_led = {}  # `followed`, when a supervisor last led
         self.operators = Operators(self.server, self)
         self.operators.begin()
 
@@ -97,7 +98,7 @@ class RecoveredPool:
         self.has_majority = False
 
     def confirm(self, plan_id):
-        self.plan_id, self.states = plan_id, {plan_id: "COPYING"}
+        self.plan_id, self.states[plan_id] = plan_id, "COPYING"
         for volume in self._running().values():
             if volume.incarnation == self.served:
                 volume.seal = plan_id
@@ -142,10 +143,6 @@ class RecoveredPool:
     async def run(self, steps):
         for _ in range(steps):
             await self.step()
-
-    async def without_operator(self, steps):
-        self._absence = steps
-        await self.run(steps)
 
     async def step(self):
         if self._absence:
@@ -277,6 +274,7 @@ class RecoveredPool:
         is_copying = self.states.get(self.plan_id) == "COPYING"
         has_sources = any(volume.seal == self.plan_id for volume in running.values())
         if leading := self._leading():
+            self._has_led = self.followed
             for volume in empty:
                 volume.incarnation, volume.replicas = leading, 1
             self._drain([volume for volume in running.values() if volume.incarnation == leading])
@@ -288,7 +286,7 @@ class RecoveredPool:
             if len(empty) >= 3 or self._waited >= PATIENCE_STEPS:
                 self._waited = 0
                 self.provisional = successor_of(self.served, self.operators.now, "1" * 16)
-                self._copied_plan = self.plan_id
+                self._copied_plans[self.provisional] = self.plan_id
                 for volume in empty:
                     volume.incarnation, volume.replicas = self.provisional, 2
 
@@ -310,10 +308,15 @@ class RecoveredPool:
                 "problems": self._problems(volume),
             }
         self.writes += path.startswith(("/v1/nodes/", "/v1/deletions"))
+        if not self._leading() and self.followed == self._has_led:
+            # A leader that has lost its majority still tells what it sees.
+            if method == "GET":
+                return self._facts(running, max(self.followed.values())) | {"is_store_away": True}
+            raise SupervisorRefused(503, "StoreAway", "the control store has no majority")
         if not self._leading() or (method != "GET" and self._is_dead):
             raise SupervisorAway(address.name)
         if method == "GET":
-            return self._facts(running)
+            return self._facts(running, self._leading())
         if path == "/v1/deletions":
             self.audited.append(members["evidence"])
         elif path.startswith("/v1/nodes/"):
@@ -322,18 +325,17 @@ class RecoveredPool:
             volume.is_draining, volume.is_given_up = True, method == "DELETE"
         return {}
 
-    def _facts(self, running):
-        leading, pods = self._leading(), {name_of(pod): pod for pod in self._all("Pod")}
+    def _facts(self, running, leading):
+        pods = {name_of(pod): pod for pod in self._all("Pod")}
         nodes = [
             fake_cluster.node_line(name, label_of(pods[name], naming.ZONE_LABEL), volume.replicas)
             | {"node_id": volume.node_id, "draining": volume.is_draining}
             | {"given_up": volume.is_given_up}
             for name, volume in running.items()
-            if volume.incarnation == leading
+            if volume.incarnation in (leading, "")
         ]
-        states = {} if leading == FIRST else self.states
-        if leading != self.served and self._copied_plan != self.plan_id:
-            states = {self._copied_plan: "CANCELLED"}
+        own = self._copied_plans.get(leading)
+        states = {own: self.states[own]} if own else {}
         return fake_cluster.pool_facts(
             "u-1",
             nodes,
@@ -344,5 +346,11 @@ class RecoveredPool:
                 "leaderless": 0,
                 "lacking": len(self.lost_zones),
             },
+            problems=[
+                {"part": "storage", "pod": name, "zone": "", "node_id": volume.node_id} | problem
+                for name, volume in running.items()
+                if volume.incarnation == leading
+                for problem in self._problems(volume)[:1]
+            ],
             recoveries=[{"PlanId": plan_id, "State": state} for plan_id, state in states.items()],
         )

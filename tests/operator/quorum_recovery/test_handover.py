@@ -137,16 +137,18 @@ def test_a_copy_is_thrown_away_if_another_plan_is_confirmed_before_the_operator_
     play(story)
 
 
-def test_new_pods_that_joined_the_earlier_pool_are_drained_before_a_cancellation_deletes_them():
+def test_if_the_lost_pods_return_first_the_new_ones_are_drained_before_a_cancellation():
     async def story(pool):
         pool.lose(*LOST)
         pool.confirm("a1")
         await pool.until(lambda: len(pool.uids(CLAIM)) == 6)
-        pool.cancel()
         pool.lost_zones, pool.has_majority = set(), True
-        await pool.without_operator(2)
+        await pool.run(3)
         assert sum(volume.incarnation == FIRST for volume in pool.volumes.values()) == 6
+        assert not any(volume.is_draining for volume in pool.volumes.values())
+        assert "has its majority again" in pool.condition("Recovering")["message"]
 
+        pool.cancel()
         await pool.until(has_only(pool, claims_of(0)))
 
     play(story)

@@ -48,13 +48,14 @@ def test_the_record_is_all_that_a_seal_causes_at_first():
 @pytest.mark.parametrize(
     "pool, present, words",
     [
+        (FIRST, observed(FIRST, incarnation=OLD), {}),  # The pod has missed a cancellation.
         (FIRST, observed(FIRST, incarnation=NEW), {}),
         (replace(FIRST, last_incarnation=NEW), observed(FIRST), {}),
         (FIRST, with_claim(observed(FIRST), "default-zone-2-0", birth=NEW), {}),
         (FIRST, observed(FIRST), {"default-zone-2-0": PodWord(NEW)}),
     ],
 )
-def test_a_sealed_volume_from_before_an_earlier_recovery_begins_nothing(pool, present, words):
+def test_a_sealed_volume_begins_nothing_if_its_pool_serves_or_was_superseded(pool, present, words):
     recovery = ObservedRecovery(pool, present, {}, words | {SOURCE: PodWord(OLD, seal="a1")})
 
     assert not plan_handover(recovery, {}).actions
@@ -79,6 +80,17 @@ def test_nothing_else_is(words):
     actions = plan_handover(two_generations(words), {}).actions
 
     assert not any(isinstance(action, Delete | DeleteClaim) for action in actions)
+
+
+def test_supervisors_restart_only_when_no_pod_of_the_copy_could_be_followed():
+    recovery = two_generations({SOURCE: PodWord(OLD)}, claims=())
+    ending = with_pod(recovery.present, 0, is_ending=True)
+
+    def removes_record(present):
+        actions = plan_handover(replace(recovery, present=present), {}).actions
+        return any(isinstance(action, AnnotateClaim) for action in actions)
+
+    assert not removes_record(ending) and removes_record(replace(ending, pods=()))
 
 
 def test_the_supervisor_of_a_cancelled_copy_is_believed_while_the_sources_are_silent():

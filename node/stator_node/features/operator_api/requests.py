@@ -203,6 +203,7 @@ class OperatorRequests:
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
         incarnation = self._view.links.hello.incarnation
         facts |= {"incarnation": incarnation.name, "is_provisional": incarnation.is_provisional}
+        facts["is_store_away"] = self._supervisor.leadership.why_away() is not None
         unseen = [] if self._tables is None else self._tables.unseen_kept()
         facts["unseen_kept"] = sorted({name for name, _ in unseen})
         facts |= {"format_level": self._supervisor.level.number, "newest_format_level": NEWEST}

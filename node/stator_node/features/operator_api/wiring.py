@@ -88,6 +88,7 @@ def serve(
         | deleted.facts()
         | quotas.facts()
         | {"teams": teams.namespaces}
+        | {name: told() for name, told in role.status.items()}
     )
     server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
 
