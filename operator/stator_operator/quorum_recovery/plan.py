@@ -139,7 +139,8 @@ def _keep_earlier_sets(recovery: ObservedRecovery, children: Present) -> Iterato
     """
     for number, generation in recovery.others.items():
         pool = replace(recovery.pool, storage_generation=number)
-        for zone in sorted({part.zone for part in (*generation.sets, *generation.claims)}):
+        zones = {found.zone for found in generation.sets}
+        for zone in sorted(zones | {claim.zone for claim in generation.claims}):
             found = generation.set_of(zone)
             if is_foreign(pool, found) or (found is not None and found.is_ending):
                 continue
