@@ -68,10 +68,10 @@ def test_a_pending_deletion_spares_the_new_table_and_the_backups(is_new_pool):
         await kept.api.delete("Table", NAMESPACE, "music", kept.object()["metadata"]["uid"])
         await kept.until(lambda: kept.supervisor.wanted.object_of("Music").deleting)
 
-        steps["DeleteTable"] = deleting
         if is_new_pool:
             keep_only_what_is_archived(kept)
         new = await replace_table(kept.cluster)
+        steps["DeleteTable"] = deleting
         await asyncio.sleep(6)
         await kept.until(lambda: not kept.server.of("Table"))
         await asyncio.sleep(20)
@@ -80,6 +80,18 @@ def test_a_pending_deletion_spares_the_new_table_and_the_backups(is_new_pool):
         assert len((await kept.client("ListBackups"))["BackupSummaries"]) == 1
 
     play(scene, archive=True)
+
+
+def test_a_spec_that_has_lost_a_tag_since_the_records_of_a_new_pool_is_accepted():
+    async def scene(kept):
+        kept.put_table(**PLAIN, tags=[{"key": "class", "value": "secret"}])
+        await kept.until_rest()
+        keep_only_what_is_archived(kept)
+        await replace_table(kept.cluster)
+        kept.put_table(**PLAIN)
+        await kept.until(lambda: not music(kept).tags)
+
+    play(scene)
 
 
 def test_a_later_deletion_deletes_the_new_table():

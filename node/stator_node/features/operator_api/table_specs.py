@@ -36,6 +36,7 @@ from stator_core.features.operator_api.specs.table_steps import Step, Waiting
 from stator_core.json_types import Members
 from stator_core.model.replicas.marks import NOT_DELETED
 from stator_core.model.tables.encryption import named_key
+from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
@@ -178,7 +179,7 @@ class TableSpecs:
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
-        if present and present.undeletions and is_new:
+        if present and former_tables(present) and is_new:
             self._check_nothing_dropped(desired, present)
         body, withheld = self._without_losses(wanted.body, desired, claim)
         if present is not None and (is_new or present.owner is None):

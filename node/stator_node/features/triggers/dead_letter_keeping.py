@@ -101,7 +101,10 @@ class DeadLetterKeeping:
         """Adopt the tables that have replaced those made here. Raises StorageFailed."""
         for name, record in list(self._records.items()):
             table = self._catalog.tables.get(name)
-            if table is not None and table.replaces and table.replaces == record["table_id"]:
+            if table is None or not table.replaces or self._own(name):
+                continue
+            replaced = (each for each in self._catalog.kept() if each.table_id == table.replaces)
+            if record["table_id"] in (table.replaces, *(each.first_table_id for each in replaced)):
                 self._records.save({name: record | {"table_id": table.first_table_id}})
 
     def archived(self) -> ByName:
@@ -111,7 +114,9 @@ class DeadLetterKeeping:
     def restore(self, archived: ByName) -> None:
         """Adopt the tables that the pool's restore has just begun. Raises StorageFailed."""
         tables = filter(None, map(self._catalog.tables.get, archived))
-        self._records.save({it.name: {"table_id": it.table_id, "is_ready": True} for it in tables})
+        self._records.save(
+            {each.name: {"table_id": each.first_table_id, "is_ready": True} for each in tables}
+        )
 
     async def _ask(self, operation: str, body: Json) -> None:
         await answer_to(self._role.operations[operation](body, self._role.caller))

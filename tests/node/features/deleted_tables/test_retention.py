@@ -4,9 +4,10 @@ import orjson
 import pytest
 
 from stator_core.features.deleted_tables import bounds
+from stator_core.features.quorum_recovery.copies import replaced
 from support.deleted_tables.keeping_role import KeepingRole
-from support.deleted_tables.replacing import keep_endlessly
 from support.one_node import table_body
+from support.table_bodies import NOW
 from support.virtual_time import run
 
 MINUTE, YEAR = "--keep-deleted-seconds=60", 365 * 86_400
@@ -79,7 +80,7 @@ def test_only_a_person_purges_a_table_that_is_kept_without_an_end(tmp_path, monk
     async def main():
         async with KeepingRole(tmp_path).running(MINUTE) as it:
             await it.call("CreateTable", **table_body())
-            keep_endlessly(it.role.catalog, it.role.life, "Music", it.role.clock.now())
+            it.role.catalog.save_deleted(replaced(it.role.catalog.tables["Music"], NOW))
             it.ahead = YEAR
             assert await it.kept_after(200) == ["Music"]
             [listed] = orjson.loads(await it.call("StatorListDeletedTables"))["DeletedTables"]

@@ -18,7 +18,9 @@ async def test_a_mapping_is_disabled_and_keeps_its_dead_letters(music):
     sent = len(music.function.events)
 
     new = await replace_table(music.process)
-    await replace_table(music.process, dead_letters.table_name("Music"))
+    for _ in range(2):
+        await replace_table(music.process, dead_letters.table_name("Music"))
+        await asyncio.sleep(2)
     await music.put(2)
     await asyncio.sleep(5)
 

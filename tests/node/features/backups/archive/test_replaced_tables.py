@@ -33,21 +33,25 @@ async def test_its_window_and_backups_stay_and_it_gets_no_system_backup():
 
 @pytest.mark.parametrize("recovery", [False, True])
 def test_a_pending_backup_fails_with_a_message(recovery):
+    async def without_the_partition(verb, name):
+        if verb in ("put", "create") and ("bundles/" in name or f"/changes/{1:016x}" in name):
+            await away(verb, name)
+
     async def story():
         pool = await ArchivedPool().make("Music", recovery=recovery)
-        pool.process.archive_manager.shared.partitions.write_slice = away
         pool.archive.before = away
         await pool.put("Music", "not archived")
         await pool.call("CreateBackup", TableName="Music", BackupName="pending")
 
         await replace_table(pool.process)
-        await asyncio.sleep(5)
-        pool.archive.before = at_once
+        pool.archive.before = without_the_partition
         await asyncio.sleep(30)
+        pool.archive.before = at_once
+        await asyncio.sleep(90)
 
         described = await pool.call("StatorDescribeArchive")
         [failed] = described["FailedBackups"]
         assert "replaced before the archive had all of it" in failed["Message"]
-        assert not described["Jobs"] and "Trouble" not in described
+        assert (described["Jobs"], described.get("Trouble")) == ([], None)
 
     in_virtual_time(story)(None)
