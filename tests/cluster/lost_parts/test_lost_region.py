@@ -16,7 +16,7 @@ from support.machine import shell
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(300)]
 
-GIVE_UP, RESTORE, ADD, ACCEPT_LOSS, MERGE = (
+GIVE_UP, RESTORE, ADD, ACCEPT_LOSS, MERGE, REFILL = (
     each.text for each in blocks(ROOT / "docs" / "global-tables" / "lost-region.md")
 )
 STATUS = "stator regions status"
@@ -88,6 +88,24 @@ def test_a_restored_region_undoes_no_write_of_the_survivor(start, kind):
     run(deletion + ADD, eu)
 
     assert eu.items() == us.items() == {"kept": "old", "updated": "new"}
+
+
+def test_one_command_refills_a_lost_replica(start):
+    eu, us = start(EU, "eu"), start(US, "lost")
+    eu.create()
+    eu.put("kept", "old")
+    link(eu, us)
+    us.server.kill()
+    us = start(US, "empty")
+    described = lambda: eu.call("StatorDescribeReplication", NOTES).text
+    wait_for(lambda: b"ReplicaMissing" in described() or None, "the report")
+    assert REFILL.strip() in run(STATUS, eu, code=1)
+
+    run(REFILL, eu)
+
+    wait_for_replicas(eu, EU, "Notes", [US])
+    assert us.items() == {"kept": "old"}
+    run(STATUS, eu)
 
 
 def test_a_source_that_was_lost_during_a_fill_is_kept_and_merged(start):
