@@ -101,6 +101,9 @@ class Recovery:
     sealed_at: float = inf
     ended: float = inf
     listed: set[str] = field(default_factory=set)  # the names of the tables that its plans replace
+    silenced: dict[str, float] = field(
+        default_factory=dict
+    )  # triggers and destinations, since when
 
 
 class Trigger(NamedTuple):
@@ -164,6 +167,7 @@ class Copy:
             if self.table.successor and not is_interrupted:
                 raise Refused(f"the name {self.table.name} is another table's")
 
+        check()
         client = self.region.run.client
         return client.call(self.region, operation, check=check, TableName=self.table.name, **body)
 

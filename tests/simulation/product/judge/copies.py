@@ -150,7 +150,7 @@ async def streams_are_equal(run, copy, items):
         shards, all_records = await _read_stream(run, copy.region, stream.arn)
         records = by_key(all_records)
         for key in table.keys:
-            late = [each for each in records[key] if _is_after(each, closed_at)]
+            late = [each for each in records[key] if time_of(each) > closed_at]
             if len(late) > _locks_at(run, copy, key, closed_at):
                 raise PromiseBroken(f"a deleted table's stream goes on: {copy}, {stream}: {late}")
             if records[key] != sorted(records[key], key=_number_of):
@@ -195,10 +195,6 @@ def _number_of(record):
     return int(record["dynamodb"]["SequenceNumber"])
 
 
-def _is_after(record, moment):
-    return record["dynamodb"]["ApproximateCreationDateTime"] - EPOCH_SECONDS > moment
-
-
 def fault_of_deliveries(position, expected, found, owed):
     """Say what is wrong with the records that a function got of one item. They may be repeated.
 
@@ -226,7 +222,7 @@ async def destinations_are_equal(run, copy, items):
     values = dict(copy.table.schema.read(each)[:2] for each in items)
     records = {it["eventID"]: it for it in copy.region.outside.records[copy.destination.arn]}
     changes = defaultdict(list)
-    for each in sorted(records.values(), key=_time_of):
+    for each in sorted(records.values(), key=time_of):
         old, new = each["dynamodb"].get("OldImage"), each["dynamodb"].get("NewImage")
         change = tuple(image["value"]["S"] if image else "" for image in (old, new))
         changes[(old or new)["name"]["S"]].append(change)
@@ -236,8 +232,10 @@ async def destinations_are_equal(run, copy, items):
             raise NotYet(f"Kinesis {wrong}: {key} of {copy}, {period}: {changes[key]} for {writes}")
 
 
-def _time_of(record):
-    return record["dynamodb"]["ApproximateCreationDateTime"] / 1e6 - EPOCH_SECONDS
+def time_of(record):
+    """Kinesis has microseconds, and a stream seconds."""
+    made_at = record["dynamodb"]["ApproximateCreationDateTime"]
+    return made_at / (1e6 if record.get("recordFormat") else 1) - EPOCH_SECONDS
 
 
 def _own_writes(copy, key):

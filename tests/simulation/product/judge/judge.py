@@ -17,6 +17,7 @@ from simulation.product.judge import (
     endings,
     history,
     kept,
+    recovered,
     teardown,
     windows,
 )
@@ -36,6 +37,7 @@ async def pass_judgement(scene):
     run.note("the judge begins")
     run.allow_time()
     history.sightings_are_current(run)
+    recovered.nothing_is_sent_unasked(run)
     for region in run.regions:
         await endings.resume_forgotten_triggers(run, region)
         await _eventually(run, endings.tables_are_active, region)

@@ -78,8 +78,11 @@ def items_are_back(kept, found):
         run.histories[old.region].append(read)
 
 
-async def settings_are_right(kept, new, what="an undeleted table"):
-    """It has what protects its items, and nothing that deletes or sends them."""
+async def settings_are_right(kept, new, *, is_recovered=False):
+    """It has what protects its items, and nothing that deletes or sends them.
+
+    A recovered table has its triggers, disabled. `recovered.py` sees that they send nothing.
+    """
     old, shown, client = kept.copy, new.described, new.region.run.client
     triggers = (await client.call(new.region, "lambda:GET"))["EventSourceMappings"]
     destinations = await new.call("DescribeKinesisStreamingDestination")
@@ -88,10 +91,12 @@ async def settings_are_right(kept, new, what="an undeleted table"):
     faults = {
         "has a time to live": await new.expires_by(),
         "has replicas": shown.get("Replicas"),
-        "has a trigger": any(each["EventSourceArn"] == stream for each in triggers),
+        "has a trigger": not is_recovered
+        and any(it["EventSourceArn"] == stream for it in triggers),
         "has a destination": "ACTIVE" in str(destinations),
         "lacks an index": kept.indexes - old.table.dropped_indexes - indexes_of(shown),
         "lacks its recovery": kept.has_recovery and old.has_recovery and "DISABLED" in recovery,
     }
     if wrong := [fault for fault, is_so in faults.items() if is_so]:
+        what = "a recovered table" if is_recovered else "an undeleted table"
         raise PromiseBroken(f"{what} {' and '.join(wrong)}: {new}, which was {old}")

@@ -1,7 +1,4 @@
-"""The clauses about a table that a recovery has made: it is a restore of the one that was lost.
-
-`status` is the recovery's result, and `entry` what that says of one table.
-"""
+"""The clauses about a table that a recovery has made: it is a restore of the one that was lost."""
 
 from dataclasses import replace
 from math import inf
@@ -10,74 +7,119 @@ import orjson
 
 from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.product.items import TWINS
-from simulation.product.judge import history
-from simulation.product.ledger import CLOCK_SECONDS, Sighting
+from simulation.product.judge import copies, history
+from simulation.product.judge.kept import settings_are_right
+from simulation.product.ledger import CLOCK_SECONDS, Kept, Period, Sighting
+from simulation.product.steps import access, tables
 from simulation.promise import PromiseBroken
+from stator_core.engine.system_partition.records import SYSTEM_NAME
 
 
-def missing_since(entry):
+def entries(shown, known, outcome):
+    """Return those of the copies that have this outcome in a plan or result, with their entries."""
+    by_id = {each["TableId"]: each for each in shown["Tables"] if each["Outcome"] == outcome}
+    return [(each, by_id[each.table_id]) for each in known if each.table_id in by_id]
+
+
+def _missing_since(entry):
     return (entry["MissingSince"] or -inf) - EPOCH_SECONDS - CLOCK_SECONDS
 
 
-def kept_until(recovery, entry):
-    """Return the time before which nothing may be missing: the plan's, or else the survivors'."""
-    since = missing_since(entry)
+def _kept_until(recovery, entry):
+    """Return the time before which nothing may be missing: the plan's, or the survivors' own."""
+    since = _missing_since(entry)
     return max(since, recovery.whole_until) if since > -inf else since
 
 
-def _listed_keys(table, items):
-    """An entry without a Key may be any item, as in a table with its own KMS key."""
-    keys = [each["Key"] for each in items if each["TableName"] == table.name]
-    found = [orjson.loads(each) for each in keys if each]
-    return {key for key in table.keys if table.schema.key(key) in found or not all(keys)}
+def records_kept_until(recovery, plan):
+    lost = (each for each in plan["Partitions"] if each["Name"] == SYSTEM_NAME)
+    return min((_kept_until(recovery, each) for each in lost), default=inf)
 
 
-def _last_transaction(writes, lost_at):
-    return [it for it in writes if it.has_lock and it.began <= lost_at and it.ended < inf][-1:]
+class Result:
+    """A recovery whose tables serve. It has replaced the copies `taken`, and must have `owed`."""
 
+    def __init__(self, recovery, plan, status, taken, owed):
+        self._run, self._recovery, self._status = recovery.pool.run, recovery, status
+        self._planned = {each["TableId"]: each for each in plan["Tables"]}
+        if lacking := [each for each in owed if each.table_id not in self._planned]:
+            raise PromiseBroken(f"a recovery has lost a table: {lacking}")
+        for copy in taken + self._run.copies(lambda it: it.region is recovery.pool):
+            self._doubt_listed_items(copy.table)
 
-def doubt_listed_items(run, recovery, status, copies):
-    """A listed item may lack its last transaction, also in a table that was not copied."""
-    for copy in [*copies, *run.copies(lambda it: it.region is recovery.pool)]:
-        for key in _listed_keys(copy.table, status["DoubtfulItems"]):
-            for each in _last_transaction(copy.table.writes[key], recovery.lost_at):
+    def _listed(self, table, member):
+        """An entry without a Key may be any item, as in a table with its own KMS key."""
+        keys = [each["Key"] for each in self._status[member] if each["TableName"] == table.name]
+        found = [orjson.loads(each) for each in keys if each]
+        return {key for key in table.keys if table.schema.key(key) in found or not all(keys)}
+
+    def _doubt_listed_items(self, table):
+        """Each may lack its last transaction, also in a table that was not copied."""
+        for key in self._listed(table, "DoubtfulItems"):
+            earlier = (each for each in table.writes[key] if each.began <= self._recovery.lost_at)
+            for each in [it for it in earlier if it.has_lock and it.ended < inf][-1:]:
                 each.ended = inf
 
+    async def judge_heir(self, scene, old, new):
+        """Judge a table that is to get clients, and return its items."""
+        recovery, began = self._recovery, self._run.now
+        found = await self.judge_items(old, new)
+        new.table.saw_all("a recovered table", new, found, began, self._run.now)
+        known = Kept.of(old)
+        if old.region.is_lost:  # The control store's survivor may have missed later changes.
+            then = recovery.settings.get(old) or Kept(old, Period(inf), set(), [], False)
+            known = replace(then, streams=[each for each in then.streams if each in known.streams])
+        await settings_are_right(known, new, is_recovered=True)
+        await access.deny_new_stream(scene, known, new)
+        senders = [each.uuid for stream in old.streams.values() for each in stream.triggers]
+        senders += [old.destination.arn] if old.destination else []
+        recovery.silenced |= dict.fromkeys(senders, recovery.sealed_at)
+        return found
 
-def items_are_back(recovery, status, entry, old, new, found):
-    """They are those of one of the last moments, and have all that was written after the loss."""
-    run, table = old.region.run, old.table
-    damaged = _listed_keys(table, status["DamagedItems"]) if run.damage else set()
-    values = dict.fromkeys(table.keys, "") | dict(table.schema.read(it)[:2] for it in found)
-    since = -inf if table.is_strong else run.now  # Its Region may apply late.
-    seen = Sighting("a recovered table", old, {}, since, recovery.sealed_at)
-    for key, value in values.items():
-        writes = _writes_of(old, key, kept_until(recovery, entry), recovery.lost_at)
-        is_new = any(each.value == value for each in new.table.writes[key])
-        if not (is_new or key in damaged or history.could_show(seen, value, writes, run.faults)):
-            raise PromiseBroken(
-                f"a recovered table has a wrong item: {key} of {old} is {value!r} after {writes}"
-            )
-    listed = damaged | _listed_keys(table, status["DoubtfulItems"])
-    if old.region is table.home and table.has_whole_twins and listed.isdisjoint(TWINS):
-        _twins_are_whole(old, values, missing_since(entry))
-    run.counts["recovered table judged"] += 1
+    async def judge_items(self, old, new):
+        """They are those of one of its last moments, with all that was written after the loss."""
+        await tables.until_active(new)
+        run, table, found = self._run, old.table, await new.scan(ConsistentRead=True)
+        entry, faults = self._planned[old.table_id], run.faults
+        damaged = self._listed(table, "DamagedItems") if run.damage else set()
+        values = dict.fromkeys(table.keys, "") | dict(table.schema.read(it)[:2] for it in found)
+        since = -inf if table.is_strong else run.now  # Its Region may apply late.
+        seen = Sighting("a recovered table", old, {}, since, self._recovery.sealed_at)
+        for key, value in values.items():
+            writes = self._writes_of(old, key, _kept_until(self._recovery, entry))
+            is_new = any(each.value == value for each in new.table.writes[key])
+            if not (is_new or key in damaged or history.could_show(seen, value, writes, faults)):
+                raise PromiseBroken(
+                    f"a recovered table has a wrong item: {key} of {old} is {value!r}, {writes}"
+                )
+        listed = damaged | self._listed(table, "DoubtfulItems")
+        if old.region is table.home and table.has_whole_twins and listed.isdisjoint(TWINS):
+            twins_are_whole(table, values, _missing_since(entry))
+        run.counts["recovered table judged"] += 1
+        return found
+
+    def _writes_of(self, copy, key, kept_until):
+        """Return a key's writes. Those from that time until the loss count as unanswered."""
+
+        def is_owed(write):
+            arrived_at = max(write.ended, copy.opened_at)  # A fill may have brought it.
+            return arrived_at < kept_until or write.began > self._recovery.lost_at
+
+        former = [each.copy for each in self._run.kept if each.became is copy]
+        writes = [each for it in (*former, copy) for each in it.table.writes[key]]
+        return [each if is_owed(each) else replace(each, ended=inf) for each in writes]
 
 
-def _writes_of(copy, key, kept_until, lost_at):
-    """Return a key's writes. Those between the two times count as unanswered."""
-
-    def is_owed(write):
-        arrived_at = max(write.ended, copy.opened_at)  # A fill may have brought it.
-        return arrived_at < kept_until or write.began > lost_at
-
-    former = [each.copy for each in copy.region.run.kept if each.became is copy]
-    writes = [each for it in (*former, copy) for each in it.table.writes[key]]
-    return [each if is_owed(each) else replace(each, ended=inf) for each in writes]
-
-
-def _twins_are_whole(old, values, since):
+def twins_are_whole(table, values, missing_since):
     """Only of a transaction that ran after the plan's time may the survivors have no trace."""
-    shown = [it for key in TWINS for it in old.table.writes[key] if it.value == values[key]]
-    if len({values[key] for key in TWINS}) > 1 and all(each.began < since for each in shown):
-        raise PromiseBroken(f"a transaction is torn in a recovered table, and not listed: {old}")
+    shown = [it for key in TWINS for it in table.writes[key] if it.value == values[key]]
+    if len({values[key] for key in TWINS}) > 1 and all(it.began < missing_since for it in shown):
+        raise PromiseBroken(f"a transaction is torn in a recovered table: {table.name}, {shown}")
+
+
+def nothing_is_sent_unasked(run):
+    for recovery in run.recoveries:
+        for sender, since in recovery.silenced.items():
+            records = recovery.pool.outside.records[sender]
+            if late := [each for each in records if copies.time_of(each) > since + CLOCK_SECONDS]:
+                raise PromiseBroken(f"a recovered table sends unasked: {sender}: {late[0]}")

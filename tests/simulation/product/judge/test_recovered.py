@@ -7,15 +7,17 @@ import re
 import pytest
 
 from simulation.product.items import TWINS
-from simulation.product.judge import history
+from simulation.product.judge import endings, history, recovered
 from simulation.product.judge.test_kept import Lying, as_administrator, edited, without_an_item
+from simulation.product.ledger import Table, Write
 from simulation.product.plan import Plan
 from simulation.product.run import Run, outcome_of, undisturbed
 from simulation.product.steps import access, backups, quorum, tables
 from simulation.product.stories import Plain
 from simulation.product.workload import insist
+from simulation.promise import PromiseBroken
 
-pytestmark = pytest.mark.long
+ENABLING = {}  # No lie, but the triggers are enabled behind the judge's back.
 
 
 class Recovered(Run):
@@ -41,6 +43,11 @@ class Recovered(Run):
         await quorum.lose_two_copies(scene)
         for each in self.copies():
             await access.try_everywhere(self, each)
+            if self._lies is ENABLING:
+                await endings.resume_forgotten_triggers(self, each.region)
+            await insist(self, each, scene.chance, "put", "cold0")
+        await asyncio.sleep(3)
+        recovered.nothing_is_sent_unasked(self)
         history.sightings_are_current(self)
         self.counts["ended"] += 1
 
@@ -60,10 +67,12 @@ CASES = {
     "Deny does not hold: (Get(Rec|Shard)|DescribeStream)": dict.fromkeys(
         OF_STREAMS, as_administrator
     ),
+    "sends unasked": ENABLING,
     "cannot be restored": {"StatorRestore": lambda send, body: body.clear() or send()},
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("symptom", CASES)
 def test_a_broken_promise_fails_the_run(tmp_path, symptom):
     with undisturbed():
@@ -72,9 +81,22 @@ def test_a_broken_promise_fails_the_run(tmp_path, symptom):
     assert re.search(symptom, outcome.failure)
 
 
+@pytest.mark.long
 def test_the_same_run_passes_with_true_answers(tmp_path):
     with undisturbed():
         outcome = outcome_of(Recovered(tmp_path, {}))
 
     assert (outcome.failure, outcome.counts["ended"]) == ("", 1)
     assert outcome.counts["recovered table judged"] and outcome.counts["Deny carried over"]
+
+
+def test_only_a_transaction_from_after_the_plans_time_may_be_torn():
+    table = Table("table1", None, None, [])
+    for key in TWINS:
+        table.writes[key] += Write("old", None, 1, 2), Write("new", None, 5)
+    torn = dict(zip(TWINS, ("old", "new"), strict=True))
+    recovered.twins_are_whole(table, torn, missing_since=4)
+    recovered.twins_are_whole(table, dict.fromkeys(TWINS, "old"), missing_since=6)
+
+    with pytest.raises(PromiseBroken, match="torn"):
+        recovered.twins_are_whole(table, torn, missing_since=6)

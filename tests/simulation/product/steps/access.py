@@ -140,8 +140,14 @@ def denied_from_the_start(old, new):
         new.is_returning = False
 
 
+def forget_later_denials(copy, until):
+    if copy.denial and copy.denial.made_at > until:
+        copy.denial = None
+    copy.stream_denials = {arn: it for arn, it in copy.stream_denials.items() if it.made_at < until}
+
+
 async def deny_new_stream(scene, kept, new):
-    """Demand of an undeleted table's stream the Deny of the one that was on at the deletion."""
+    """Demand of an undeleted or recovered table's stream the Deny of the one that was on."""
     for denial in filter(None, map(kept.copy.stream_denials.get, kept.streams)):
         if stream := await tables.note_stream(new):
             requests = await _of_stream(scene, new, stream.arn)

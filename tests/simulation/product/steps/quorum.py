@@ -8,24 +8,24 @@ import asyncio
 import contextlib
 import itertools
 from collections import defaultdict
-from dataclasses import replace
 from functools import partial
 from math import inf
 
 from simulation.product.client import Refused
 from simulation.product.deployment import DAY
 from simulation.product.judge import recovered
-from simulation.product.judge.kept import must_be_kept, settings_are_right
-from simulation.product.ledger import Copy, Kept, Period, Recovery, Table
-from simulation.product.steps import access, backups, faults, lost_regions, tables
+from simulation.product.judge.kept import must_be_kept
+from simulation.product.ledger import Copy, Kept, Recovery, Table
+from simulation.product.steps import access, backups, faults, lost_regions
 from simulation.product.steps.kinds import fault
 from simulation.product.steps.missed import MISSED
 from simulation.product.workload import Request
 from simulation.promise import PromiseBroken
-from stator_core.engine.system_partition.records import SYSTEM_NAME, SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
-SNAPSHOT_SECONDS = 3.0  # between those of two zones, so that they do not pass for one instant
+SNAPSHOT_WRITES = 10  # between the snapshots of two zones, so that they do not fit together
+CALM_SECONDS = 3.0
 CANCEL_SECONDS = (0, 0.3, 1, 3)
 WRITE_SECONDS = 0.3
 
@@ -100,13 +100,15 @@ async def _put_volumes_back(scene, pool):
     run, nodes, snapshots = scene.run, pool.processes("node"), {}
     began, zones = run.now, sorted({each.zone for each in nodes})
     for zone in scene.chance.sample(zones, len(zones)):
-        await asyncio.sleep(SNAPSHOT_SECONDS)
+        for copy in run.copies()[:1] * SNAPSHOT_WRITES:
+            run.start(Request(run, copy, scene.chance).attempt("put"))
+            await asyncio.sleep(WRITE_SECONDS)
         recovery = _about_to_miss(pool, own := [each for each in nodes if each.zone == zone])
         snapshots |= {each: each.node.disk.snapshot() for each in own}
-    is_calm = run.is_calm_since(began - SNAPSHOT_SECONDS, but=("lose_two_copies",))
     await asyncio.sleep(scene.one_of(BEHIND_SECONDS))
+    is_calm = run.is_calm_since(began - CALM_SECONDS, but=("lose_two_copies",))
     if not is_calm or pool.has_lost_a_copy or nodes != pool.processes("node"):
-        raise Refused("a fault may have made the snapshots fit together")
+        return await _lose_nodes(scene, pool)
     with run.harm("crash_everything", pool.processes()):
         for each in pool.processes("gateway", "supervisor"):
             each.lose_disk()  # They would remember the newer volumes.
@@ -123,24 +125,31 @@ class _Person:
     def __init__(self, scene, recovery):
         self._scene, self._run, self._recovery = scene, scene.run, recovery
         self._pool = recovery.pool  # or its successor
-        self._served = []  # the copies that it has taken from clients
-        self._shared = []  # those that have replicas elsewhere, whether or not they served
-        self._owed = []  # the copies that the result must have
+        self._taken = []  # the copies that the next result replaces
+        self._served = []  # those of them that clients had
+        self._owed = []  # those that the result must have
+        self._shared = []  # the tables that have lost a replica
 
     async def recover(self):
         run, recovery = self._run, self._recovery
-        if not recovery.lost:  # Clients must not see the older volumes.
-            self._replace_pool()
         try:
             with run.harm("lose_majority", recovery.pool.processes()):
+                if not recovery.lost:
+                    self._replace_pool()  # Clients must not see the older volumes.
+                    await asyncio.sleep(CALM_SECONDS)
                 while plan := await self._plan():
                     await self._carry_out(plan)
                     run.allow_time()
+        except Refused as error:
+            if not self._pool.is_lost:
+                raise PromiseBroken(f"a recovery is refused: {error}") from None
+            raise
         finally:
             recovery.ended = run.now
-            self._remove(self._pool.sources)
-        await self._replace_lost_nodes()
-        for table in dict.fromkeys(each.table for each in self._shared if each.table.copies):
+            _remove(self._pool.sources)
+        for each in recovery.lost if self._pool is recovery.pool else ():
+            self._pool.add("node", each.zone)
+        for table in (each for each in self._shared if each.copies and not self._pool.is_lost):
             with contextlib.suppress(Refused):  # A step may have deleted the other replicas.
                 await run.disasters.while_alone(lost_regions.refill, self._scene, table, self._pool)
         run.disasters.follows_statuses |= len(run.regions) > 1
@@ -149,47 +158,53 @@ class _Person:
         return self._run.client.call(self._pool, operation, AcceptEmpty=True, **body)
 
     async def _plan(self):
-        """Return a plan without obstacles, once all nodes answer that have their data."""
+        """Return a plan without obstacles, once all nodes answer that have their data.
+
+        The archive takes over if no node has the control store, or if the copies fit together.
+        """
         while True:
             nodes = self._pool.sources + self._pool.processes("node")
             alive = {each.engine.host.node_id for each in nodes if each.engine}
             plan = await self._ask("StatorDescribeQuorumLoss")
-            if len(alive) == len(nodes) and alive.isdisjoint(_ids_of(plan["LostNodes"])):
+            if len(alive) == len(nodes) and alive.isdisjoint(_all(plan["LostNodes"], "NodeId")):
                 self._run.note(f"the plan is {plan}")
+                fit_together = self._pool.sources and plan["Scope"] != "POOL"
+                if fit_together or not any(map(_has_control_store, nodes)):
+                    _remove(self._pool.sources)
+                    self._run.counts["archive instead of a recovery"] += 1
+                    return await lost_regions.lose_pools(self._scene, self._pool)
                 if plan["Scope"] == "NONE":
                     return None
                 if not plan["Obstacles"]:
                     return plan
-                if not any(_has_control_store(each) for each in nodes):
-                    return await lost_regions.lose_pools(self._scene, self._pool)
             await self._run.client.wait(f"a recovery cannot begin: {plan['Obstacles']}")
 
     async def _carry_out(self, plan):
         run, recovery = self._run, self._recovery
         if plan["Scope"] == "TABLES":
             self._take_tables(plan)
-        elif self._pool is recovery.pool:
+        elif not self._pool.sources:
             self._replace_pool()
         ask = partial(self._ask, "StatorRecoverQuorum", PlanId=plan["PlanId"])
         try:
             await ask()
         except Refused as error:  # A survivor may have applied more of its log since.
-            return await run.client.wait(f"a plan is refused: {error}")
-        recovery.sealed_at = run.now
-        heirs = self._heirs(plan)
+            await run.client.wait(f"a plan is refused: {error}")
+            return
+        recovery.sealed_at, heirs = run.now, self._heirs(plan)
         with contextlib.ExitStack() as meanwhile:
             for old, new in heirs.items():
                 meanwhile.enter_context(access.denied_from_the_start(old, new))
                 run.start(_keep_writing(self._scene, new))
             status = await self._follow(plan, ask)
+        run.counts[f"recovery of {plan['Scope']} {status['State']}"] += 1
         if status["State"] == "CANCELLED":
-            run.counts["recovery cancelled"] += 1
-            return self._remove(self._pool.processes("node") * (plan["Scope"] == "POOL"))
-        run.counts[f"recovery of {plan['Scope']}"] += 1
+            _remove(self._pool.processes("node") if self._pool.sources else ())
+            return
         await self._judge(plan, status, heirs)
         while (status := await ask(Action="ACCEPT"))["State"] != "ACCEPTED":
             await run.client.wait(f"a recovery is not accepted: {status}")
-        return self._remove(self._pool.sources)
+        _remove(self._pool.sources)
 
     async def _follow(self, plan, ask):
         """Start the nodes that it needs. Sources may restart, and the person may cancel."""
@@ -198,7 +213,7 @@ class _Person:
             await self._restart_sources(plan["PlanId"])
         for number in range(plan["Needs"]["Nodes"]):
             self._pool.add("node", f"z{number % 3 + 1}")
-        if scene.maybe(0.3):
+        if scene.maybe(0.25):
             await asyncio.sleep(scene.one_of(CANCEL_SECONDS))
             with contextlib.suppress(Refused):  # Its result may serve already.
                 await ask(Action="CANCEL")
@@ -211,134 +226,89 @@ class _Person:
 
     async def _restart_sources(self, plan_id):
         sources = self._pool.sources or self._pool.processes("node")
-        with self._run.harm("crash_everything", sources + self._pool.gateways):
-            for each in sources:
-                each.crash(power=True)
-            while not all(each.engine for each in sources if not each.is_lost):
-                await self._run.client.wait("a source does not start")
-            shown = await self._ask("StatorDescribeQuorumLoss")
-        if plan_id not in _ids_of(shown["Recoveries"], "PlanId"):
+        for each in sources:
+            each.crash(power=True)
+        while not all(each.engine for each in sources if not each.is_lost):
+            await self._run.client.wait("a source does not start")
+        shown = await self._ask("StatorDescribeQuorumLoss")
+        if plan_id not in _all(shown["Recoveries"], "PlanId"):
             raise PromiseBroken(f"a restart has lifted a seal: {shown}")
 
-    def _remove(self, nodes):
-        for each in nodes:
-            each.lose()
-
-    async def _replace_lost_nodes(self):
-        for each in self._recovery.lost if self._pool is self._recovery.pool else ():
-            self._pool.add("node", each.zone)
+    # The ledger.
 
     def _replace_pool(self):
-        run, old = self._run, self._pool
-        hit = self._ledger()
+        old, hit = self._pool, self._known_copies()
         self._owed += [each for each in hit if each in self._recovery.settings and _is_owed(each)]
         old.is_lost = True
-        self._pool = lost_regions.replace_pool(run, old, by_recovery=True)
+        self._pool = lost_regions.replace_pool(self._run, old, by_recovery=True)
         self._take(hit)
 
     def _take_tables(self, plan):
         """An undeleted table holds the streams that it had before."""
-        ids, names = _ids_of(plan["Tables"], "TableId"), _ids_of(plan["Tables"], "Name")
+        ids, names = _all(plan["Tables"], "TableId"), _all(plan["Tables"], "Name")
         self._recovery.listed |= names
+        self._owed += [it for it in self._known_copies() if it.table_id in ids and _is_owed(it)]
         ids |= {each.copy.table_id for each in self._run.kept if each.target in names}
-        unopened = [each for each in self._ledger() if not each.table_id]
-        hit = [each for each in self._ledger() if each.table_id in ids]
-        self._owed += filter(_is_owed, hit)
-        self._take(hit + [each for each in unopened if each.table.name in names])
+        self._take([it for it in self._known_copies() if _is_among(it, ids, names)])
 
-    def _ledger(self):
-        run = self._run
-        known = [it for table in run.tables for it in table.copies + table.deleted]
-        known = dict.fromkeys(known + [each.copy for each in run.kept])
+    def _known_copies(self):
+        known = [it for table in self._run.tables for it in table.copies + table.deleted]
+        known = dict.fromkeys(known + [each.copy for each in self._run.kept])
         return [each for each in known if each.region is self._pool and not each.is_lost]
 
     def _take(self, copies):
         self._run.disasters.take_strong_tables()
-        for copy in copies:
-            table, has_served = copy.table, copy.serves
-            self._served += [copy] * has_served
+        self._taken += copies
+        self._served += [each for each in copies if each.serves]
+        for copy, table in ((each, each.table) for each in copies):
             if copy in table.copies and not table.is_strong:
                 lost_regions.forget(copy)
-                self._shared += [copy] * bool(table.copies)
-                if has_served and not table.copies:
+                if table.copies:
+                    self._shared.append(table)
+                elif copy in self._served:
                     table.succeeded_in(self._pool)
             copy.serves, copy.is_lost = False, True
 
     def _heirs(self, plan):
-        """Return the copy that each served one becomes, without the Denies that may be too new."""
-        planned, heirs = {each["TableId"]: each for each in plan["Tables"]}, {}
-        of_records = [each for each in plan["Partitions"] if each["Name"] == SYSTEM_NAME]
-        until = min((recovered.kept_until(self._recovery, it) for it in of_records), default=inf)
-        for old in self._served:
-            entry, table = planned.get(old.table_id), old.table
-            if old.denial and old.denial.made_at > until:
-                old.denial = None
-            old.stream_denials = {
-                a: it for a, it in old.stream_denials.items() if it.made_at < until
-            }
-            if entry is None or entry["Outcome"] != "COPIED":
-                continue
+        """Return the copy that each served one becomes. Denies that may be too new are dropped."""
+        heirs, until = {}, recovered.records_kept_until(self._recovery, plan)
+        for old, entry in recovered.entries(plan, self._served, "COPIED"):
+            access.forget_later_denials(old, until)
+            table = old.table
             if entry["Becomes"] != table.name:
-                table = Table(entry["Becomes"], table.schema, self._pool, table.cold)
-                heirs[old] = Copy(table, self._pool)
+                heirs[old] = _new_copy(old, entry["Becomes"], self._pool)
             elif table.successor:  # Otherwise the survivors have missed that it became global.
                 heirs[old] = Copy(table.successor, self._pool)
         return heirs
 
     async def _judge(self, plan, status, heirs):
-        run, recovery = self._run, self._recovery
-        planned = {each["TableId"]: each for each in plan["Tables"]}
-        if lacking := [each for each in self._owed if each.table_id not in planned]:
-            raise PromiseBroken(f"a recovery has lost a table: {lacking}")
-        recovered.doubt_listed_items(run, recovery, status, {*self._served, *self._owed})
+        scene, run, pool = self._scene, self._run, self._pool
+        result = recovered.Result(self._recovery, plan, status, self._taken, self._owed)
         for old, new in heirs.items():
             run.allow_time()
-            await tables.until_active(new)
-            began, found = run.now, await new.scan(ConsistentRead=True)
-            recovered.items_are_back(recovery, status, planned[old.table_id], old, new, found)
-            new.table.saw_all("a recovered table", new, found, began, run.now)
-            await self._give_to_clients(old, new, found)
-        for kept in [each for each in run.kept if each.copy in self._owed and self._scene.maybe()]:
-            await self._undelete(kept, planned[kept.copy.table_id], status)
+            await backups.adopt(run, new, await result.judge_heir(scene, old, new))
+        others = [each for each in self._taken if each not in heirs]
+        for old, entry in recovered.entries(plan, others if pool.sources else (), "COPIED"):
+            await result.judge_items(old, _new_copy(old, entry["Becomes"], pool))
+        for old, entry in recovered.entries(status, self._owed, "KEPT"):
+            run.allow_time()
+            new = _new_copy(old, run.new_table_name(), pool)
+            named = {"TableName": entry["Becomes"], "TableId": entry["NewTableId"]}
+            await self._ask("StatorUndeleteTable", TargetTableName=new.table.name, **named)
+            await result.judge_items(old, new)
+            run.counts["kept table recovered"] += 1
         for old in [each for each in self._owed if each.restorable_until > 0]:
             run.allow_time()
-            with backups.must_end_well(self._pool):
-                await lost_regions.restore_what_was_shown(
-                    self._scene, self._pool, old, old.restorable_until
-                )
-        self._served, self._owed = [], []
-
-    async def _give_to_clients(self, old, new, found):
-        before = Kept.of(old)
-        if old.region.is_lost:  # The survivors may have missed later changes.
-            blank = Kept(old, Period(inf), set(), [], has_recovery=False)
-            earlier = self._recovery.settings.get(old, blank)
-            before = replace(
-                earlier, streams=[it for it in earlier.streams if it in before.streams]
-            )
-        await settings_are_right(before, new, "a recovered table")
-        await access.deny_new_stream(self._scene, before, new)
-        await backups.adopt(self._run, new, found)
-
-    async def _undelete(self, kept, entry, status):
-        """A kept table is copied too, and is kept again."""
-        run, old = self._run, kept.copy
-        if entry["Outcome"] != "KEPT":
-            return
-        new = Copy(Table(run.new_table_name(), old.table.schema, self._pool, []), self._pool)
-        run.allow_time()
-        (shown,) = (each for each in status["Tables"] if each["TableId"] == old.table_id)
-        named = {"TableName": entry["Becomes"], "TableId": shown["NewTableId"]}
-        with backups.must_end_well(self._pool):
-            await self._ask("StatorUndeleteTable", TargetTableName=new.table.name, **named)
-            await tables.until_active(new)
-        found = await new.scan(ConsistentRead=True)
-        recovered.items_are_back(self._recovery, status, entry, old, new, found)
-        run.counts["kept table recovered"] += 1
+            await lost_regions.restore_what_was_shown(scene, pool, old, old.restorable_until)
+        self._taken, self._served, self._owed = [], [], []
 
 
-def _ids_of(entries, member="NodeId"):
+def _all(entries, member):
     return {each[member] for each in entries}
+
+
+def _is_among(copy, ids, names):
+    return copy.table_id in ids if copy.table_id else copy.table.name in names
 
 
 def _is_owed(copy):
@@ -346,15 +316,23 @@ def _is_owed(copy):
     return copy.serves or (copy.region.kept_seconds == DAY and any(map(must_be_kept, kept)))
 
 
+def _new_copy(old, name, pool):
+    return Copy(Table(name, old.table.schema, pool, old.table.cold), pool)
+
+
 def _has_control_store(node):
     held = (each for each in node.replicas if each.state and not each.rebuilding)
     return any(each.partition_id == SYSTEM_PARTITION for each in held)
 
 
+def _remove(nodes):
+    for each in nodes:
+        each.lose()
+
+
 async def _keep_writing(scene, new):
     """Whichever table answers, the result must have each write that is acknowledged."""
     while new.is_returning:
-        await Request(scene.run, new, scene.chance).attempt(
-            "put", scene.one_of(new.table.cold[-3:])
-        )
+        key = scene.one_of(new.table.cold[-3:])
+        await Request(scene.run, new, scene.chance).attempt("put", key)
         await asyncio.sleep(WRITE_SECONDS)
