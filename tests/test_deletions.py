@@ -118,7 +118,7 @@ MISTAKES = [
     ("request", "life.carry_out('DeleteTable', body, caller)"),
     ("request", "life.drop(table, deletion_requested(table, 'a client'))"),
     ("replica", "ask(node_id, 7, OperationCode.DESTROY_REPLICA, body)"),
-    ("order", "lifecycle.destroy(recovery_confirmed(1, 2), done)"),
+    ("order", "lifecycle.destroy(copy_accepted(1, 2), done)"),
     ("range of keys", "store.delete_range('items', start, end)"),
     ("backup", "record.remove_retained_point(name)"),
     ("object or volume", "later(partial(bucket.delete, names))"),

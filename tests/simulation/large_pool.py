@@ -53,6 +53,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.settings import GatewaySettings, SupervisorSettings
+from support.engine.catalogs import catalog_of
 from support.small_cluster import INCARNATION
 from support.virtual_hosts import ExecutorSyncs
 
@@ -312,7 +313,7 @@ class LargePool:
         leadership = await Election(node.disk, calls, self._pool_key, around).lead()
         if not Catalog.is_begun(leadership.store):
             record = SupervisorRecord(self.size.tables * self.size.partitions_each + 1)
-            operations = Catalog.begun(self.tables, (), self.size.tables + 1)
+            operations = catalog_of(self.tables, (), self.size.tables + 1)
             leadership.store.write([*operations, record.operation()], sync=True)
         settings = SupervisorSettings(Path(), table_delay_seconds=0.0, **COMMON)
         # The pods' partitions stay as they are, though they are empty.

@@ -324,7 +324,7 @@ async def _serve_until(
         lambda: links.tls,
         problems=node.host.problems,
     )
-    peers.on_succeeded = node.on_succeeded
+    peers.on_succeeded = role.on_succeeded
     node.run(peers.run)
     machine.part(process.settle)()
     role.add_metrics(lambda: storage_families(node.requests.summary()))

@@ -88,6 +88,10 @@ class ServerSettings:
         """Whether no other machine can overhear what the cluster's processes tell each other."""
         return self.tls is not None or is_loopback(self.host)
 
+    def node_seeds(self) -> tuple[Seed, ...]:
+        """Return the names under which this process finds storage nodes, if it needs any."""
+        return ()
+
 
 @dataclass(frozen=True, slots=True)
 class LocalSettings(ServerSettings):
@@ -145,6 +149,9 @@ class NodeSettings(ServerSettings):
     move_bytes_per_second: int | None = None  # None: no limit
     disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
 
+    def node_seeds(self) -> tuple[Seed, ...]:
+        return self.seeds
+
 
 @dataclass(frozen=True, slots=True)
 class GatewaySettings(ServerSettings):
@@ -164,6 +171,9 @@ class GatewaySettings(ServerSettings):
     deduplicate_retries: bool
     cors_origins: tuple[str, ...] | None = None  # None: any, if the server has keys
     pool_key: Path | None = None  # None: the account is not sealed
+
+    def node_seeds(self) -> tuple[Seed, ...]:
+        return self.seeds
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,3 +197,6 @@ class SupervisorSettings(ServerSettings):
     @property
     def label(self) -> str:
         return f"cluster {self.cluster_id}"
+
+    def node_seeds(self) -> tuple[Seed, ...]:
+        return self.seeds

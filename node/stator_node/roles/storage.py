@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 
 from stator_node.engine.object_store.bucket import Store
@@ -25,6 +26,7 @@ class StorageRole(Role):
     ) -> None:
         super().__init__(node.host.problems)
         self.node = node
+        self.on_succeeded: Callable[[str], None] = lambda _: None  # See `Seeds.on_succeeded`.
         self.objects = objects
         self.folder = folder
         self.regions = regions

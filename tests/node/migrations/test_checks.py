@@ -17,6 +17,7 @@ from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import folders
 from stator_node.processes.damaged_files import damage_in
 from support import forked
+from support.engine.catalogs import catalog_of
 from support.storage.damaged_files import flip
 from support.storage.earlier_folders import change_format, contents, recorded
 
@@ -115,7 +116,13 @@ def test_nodes_whose_only_control_store_is_lost_stay_as_they_are(release, tmp_pa
 def test_nodes_whose_only_control_store_is_an_old_copy_stay_as_they_are(tmp_path):
     data = recorded(tmp_path, "three-zones", SECOND)
     with closing(RocksItemStore(data / "control/rocksdb", create=False)) as store:
-        store.write([*Catalog(store).removals((), ()), *Catalog.begun((), (), 2)], sync=True)
+        store.write(
+            [
+                *(("meta", b"table/" + name.encode(), None) for name in Catalog(store).tables),
+                *catalog_of((), (), 2),
+            ],
+            sync=True,
+        )
 
     assert "lacks tables that the nodes hold" in str(refusal(data))
 

@@ -10,6 +10,7 @@ from stator_node.engine.supervisor.record import RECORD_KEY, SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.memory import MemoryItemStore
 from stator_node.migrations import half_deleted
+from support.engine.catalogs import catalog_of
 from support.table_bodies import NOW, active, create_body
 
 NOT_KEPT = active(create_body()).changed(status="DELETING", deletion=Deletion(NOW, "REQUESTED", ""))
@@ -19,7 +20,7 @@ KEPT = NOT_KEPT.changed(deletion=Deletion(NOW, "REQUESTED", "", NOW + 60))
 def migrated(tables=(), unnamed=(), **old_members):
     """With `old_members` of the supervisor's record, it is a cluster's."""
     store = MemoryItemStore()
-    store.write(Catalog.begun(tables, unnamed, 9), sync=True)
+    store.write(catalog_of(tables, unnamed, 9), sync=True)
     if old_members:
         content = log_format.without_checksum(RECORD_KEY, SupervisorRecord().operation()[2])
         old = orjson.dumps(orjson.loads(content) | old_members)

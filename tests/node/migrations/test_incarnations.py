@@ -18,11 +18,11 @@ def hold_replica(store):
 def test_a_node_with_a_replica_gets_the_incarnation_of_its_cluster():
     hold_replica(store := MemoryItemStore())
     incarnations.migrate(store, "cluster")
-    assert stored_incarnation(store) == incarnation_of_migrated("cluster")
+    assert stored_incarnation(store).name == incarnation_of_migrated("cluster")
 
 
 def test_an_empty_node_gets_none_at_this_start_or_a_later_one():
     incarnations.migrate(store := MemoryItemStore(), "cluster")
     hold_replica(store)
     incarnations.migrate(store, "cluster")
-    assert stored_incarnation(store) == ""
+    assert stored_incarnation(store).name == ""

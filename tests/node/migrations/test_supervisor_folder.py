@@ -27,6 +27,7 @@ from stator_node.memory import MemoryItemStore
 from stator_node.migrations import incarnations, supervisor_folder
 from stator_node.migrations.supervisor_folder import Move, has_control_store
 from support.birth.unborn_pods import unborn_pods
+from support.engine.catalogs import catalog_of
 from support.small_cluster import CLUSTER, give_birth
 from support.virtual_hosts import in_virtual_time
 
@@ -45,7 +46,7 @@ def sealed(name, content):
 
 
 def old_folder(tables=(TABLE,), mark=None):
-    operations = [*Catalog.begun(tables, (), len(tables) + 1), sealed(b"supervisor", RECORD)]
+    operations = [*catalog_of(tables, (), len(tables) + 1), sealed(b"supervisor", RECORD)]
     operations += [("meta", *record) for record in OTHERS.items()]
     if mark:
         operations.append(sealed(b"copy", b'{"version":1,"state":"%s"}' % mark))

@@ -69,6 +69,55 @@ class LosingPool(Pool):
     def wish(self, plan_id, action):
         return self.ask("StatorRecoverQuorum", PlanId=plan_id, Action=action)
 
+    def voters_of(self, name):
+        """Return the nodes of each partition of a table or index."""
+        groups = {}
+        for node in self.holders(name):
+            for hosted in node.replicas:
+                if hosted.state and hosted.state.descriptor.table_name == name:
+                    groups.setdefault(hosted.partition_id, []).append(node)
+        return [groups[partition_id] for partition_id in sorted(groups)]
+
+    async def spread(self, name, count):
+        """Split a table into so many partitions, and let the planner move them."""
+        while len(self.voters_of(name)) < count:
+            partitions = (await self.client.command(self.region, "status"))["partitions"]
+            for partition in [each for each in partitions if each["table"] == name]:
+                subject = str(partition["partition_id"])
+                await self.client.command(self.region, "split", subject=subject)
+            await asyncio.sleep(2)
+        self.allow_time()
+        await asyncio.sleep(2 if len(self.region.processes("node")) == POOL else 40)
+        self.allow_time()
+
+    async def until_copies(self, count):
+        """Wait until every partition of the pool that serves has so many voters."""
+        while True:
+            status = await self.client.command(self.region, "status")
+            voters = [len(each["replicas"]) for each in (*status["partitions"], status["system"])]
+            if set(voters) == {count} and not status["moves"]:
+                return
+            await self.client.wait(f"the partitions have {voters} replicas")
+
+    @contextlib.contextmanager
+    def without_supervisor(self):
+        """A confirmed recovery then stays sealed, and nothing is copied."""
+        with self.region.processes("supervisor")[0].down():
+            yield
+
+    def bring_back(self, nodes):
+        for node in nodes:
+            node.is_lost = False
+            node.crash()
+        self.region.publish()
+
+
+def damage(node, name, pk):
+    """Spoil the checksum of an item."""
+    held = node.store.cursor("items", *replica_of(node, name).state.item_bounds())
+    key, stored = next(entry for entry in held if f'"{pk}"'.encode() in entry[1])
+    node.store.write([("items", key, stored + b" ")], sync=True)
+
 
 def data_of(node, identifier=None):
     """Return a node's items and logs, or the items of one table."""
@@ -96,5 +145,22 @@ def follow(tmp_path):
             pool.story = story
             outcome = outcome_of(pool)
         assert not outcome.failure, "\n".join([*outcome.journal, outcome.failure])
+
+    return run
+
+
+@pytest.fixture
+def lone_survivor(follow):
+    """Run a story that begins when the table Music has lost two of its three nodes."""
+
+    def run(story, nodes, features=(), **table):
+        async def after_the_loss(pool):
+            await pool.create(**table)
+            await asyncio.sleep(2)
+            pool.survivor, *pool.lost = pool.holders("Music")
+            pool.lose(pool.lost)
+            await story(pool)
+
+        follow(after_the_loss, nodes, features)
 
     return run

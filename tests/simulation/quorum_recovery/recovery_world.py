@@ -107,15 +107,6 @@ class RecoveryWorld(ControlWorld):
             self.run(0.25)
         raise AssertionError(f"not so after {seconds} s: {why()}")
 
-    def _restart(self, node, life):
-        if node.loop is life and node.product.is_excluded:
-            node.cut_power()
-        super()._restart(node, life)
-
-    def until_excluded(self, *names, seconds=3):
-        """Wait until these nodes have ended by themselves."""
-        self.until(lambda: not any(self.world.nodes[name].running for name in names), seconds)
-
     def until_whole(self):
         self.until(lambda: not self._why_not_whole(), 50, self._why_not_whole)
 

@@ -25,16 +25,6 @@ class CopiedWorld(RecoveryWorld):
         for name, snapshot in copies.items():
             self.world.nodes[name].disk.put_back(snapshot)
 
-    def lose_zone(self, *names):
-        """Wait until the other zones have rebuilt its replicas, so that one has two copies."""
-
-        def is_rebuilt():
-            groups = [each.state and each.state.descriptor for _, each in self.hosted()]
-            return all(it and groups.count(it) == len(it.voters) == 3 for it in groups)
-
-        self.lose(*names)
-        self.until(is_rebuilt)
-
     def restart_others(self):
         """As new pods, which remember nothing."""
         self.stop(*OTHERS)
@@ -45,13 +35,6 @@ class CopiedWorld(RecoveryWorld):
     def rewound(self):
         running = [each for each in self.machines if each.running]
         return [it.name for it in running if Cause.VOLUME_REWOUND in it.product.host.problems]
-
-    def recover_and_repair(self, **members):
-        """Return the names of the excluded nodes, which have new volumes by then."""
-        lost = [it["NodeId"].partition(".")[0] for it in self.recover(**members)["LostNodes"]]
-        self.until_excluded(*lost)
-        self.replace_volumes(*lost)
-        return lost
 
     def replace_volumes(self, *names):
         for name in names:

@@ -19,12 +19,13 @@ GUARDED = {
         (
             "evidence/tables table_dropped",
             "tables/lifecycle drop purge",
-            "quorum_recovery/catalog _keep_without_name",
         ),
         (
             # These only propose it. `TableLifecycle.save` refuses what they return.
             *("tables/delete_table apply", "membership/membership _parted"),
             "membership/strong described",
+            # A copy stands for a table that was deleted, and a source is kept without an end.
+            "quorum_recovery/copies kept_copy replaced",
             # These go on with a deletion that the catalog or a partition has on record.
             *("model/tables/deleted", "tables/lifecycle _delete"),
             *("migrations/deleted_feeds changes", "migrations/half_deleted"),
@@ -36,11 +37,11 @@ GUARDED = {
         (
             "tables/lifecycle purge",
             "supervisor/deleted_tables _destroy_partitions",
-            "supervisor/recoveries _remove_vanished",
         ),
         (
             *("tables/lifecycle _step _delete resume", "table_work purge"),
             *("local/streams _trim", "timeline_maintenance save"),
+            "job/living_tables refill",  # gives a kept table new indexes
         ),
     ),
     "recorded deletion": Guarded(  # An entry there becomes the evidence `DeletionRecorded`.
@@ -50,15 +51,15 @@ GUARDED = {
             "supervisor/supervisor __init__ _execute _facts _left_over record_gone",
             "supervisor/supervisor _note_index_gone",
             "supervisor/deleted_tables __init__",
-            "supervisor/recoveries take_over",
+            "job/living_tables refill",  # an index whose loss a person has confirmed
         ),
     ),
     "index": Guarded(
-        r"'deletion begun'|(\w*\.)?(index_removed|without_index|_with_new_indexes)",
+        r"'deletion begun'|(\w*\.)?(index_removed|without_index|with_new_indexes)",
         others=(
             *("model/tables/status", "tables/index_updates updated_indexes"),
             "table_work remove_index",
-            "quorum_recovery/fills restarted restarted_kept _refilled",  # to fill it again
+            "job/living_tables refill",  # to fill it again
             "templates/changes _at_rest",  # only to compare
         ),
     ),
@@ -76,6 +77,7 @@ GUARDED = {
             *("cli/backups/actions", "views/backups delete"),
             *("views/overview delete", "operator_api/backups delete_of", "table_specs _deletion"),
             *("replica_changes receive_leave", "strong_tables _step"),
+            "job/recovering _purge",  # at `--accept` and `--cancel`
             # This is a client, with a person's key, and removes only what it has named itself.
             "smoke_test/scratch _removals",
         ),
@@ -90,8 +92,8 @@ GUARDED = {
         ),
     ),
     "order": Guarded(
-        r"(\w*\.)?(supervisor_ordered|recovery_confirmed)",
-        others=("replica_requests _destroy_replica", "quorum_recovery/steps take"),
+        r"(\w*\.)?(supervisor_ordered|copy_accepted)",
+        others=("replica_requests _destroy_replica", "source/seals _change"),
     ),
     "range of keys": Guarded(
         r"(\w*\.)?(delete_range|delete_owned|delete_held|delete_data)",
@@ -99,11 +101,10 @@ GUARDED = {
             # The layers of the store.
             *("queued_store delete_range", "rocksdb _delete", "overwritten delete_range"),
             *("encryption/store delete_range", "replicas/owned_data"),
-            # These follow a recorded deletion, a committed entry, or a confirmed recovery.
+            # These follow a recorded deletion or a committed entry.
             *("local/table_work _delete_identifier close", "local/streams _delete_trimmed"),
             "replicas/applying _note_change_of_state _without_expiries forget",
             "replicas/lifecycle _clear_destroyed child_refused delete_data",
-            "quorum_recovery/steps _promote take",
             # A leader's snapshot replaces the range.
             "snapshot_fetch _empty _take_over",
             "snapshots _begin_receiving _make_room chunk_received",

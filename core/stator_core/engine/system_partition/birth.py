@@ -63,7 +63,9 @@ def predecessor_of(incarnation: str) -> str:
 
 def are_siblings(one: str, other: str) -> bool:
     """Return whether two incarnations were born to take over the same data."""
-    return one != other and predecessor_of(one) == predecessor_of(other) != ""
+    return (
+        one != other and bool(predecessor_of(one)) and predecessor_of(one) == predecessor_of(other)
+    )
 
 
 def incarnation_of_migrated(cluster_id: str) -> str:

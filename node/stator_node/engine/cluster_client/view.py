@@ -306,4 +306,4 @@ class ClusterView(PartitionView):
             self.on_log_round(node)
         node.book = answer.get("book")
         if report.excluded is not None:
-            self.links.hello.excluded.add(report.excluded)
+            self.links.hello.excluded.learn(report.excluded)

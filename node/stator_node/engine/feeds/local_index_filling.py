@@ -27,11 +27,6 @@ class LocalIndexFilling(BatchConsumer):
         super().__init__(source, cursor)
         self._collection: Collection | None = None  # of the last item whose entries are written
 
-    def is_current(self) -> bool:
-        """A later cursor of its name is that of another fill, as after a quorum recovery."""
-        stored = self.source.cursor(self.name) if super().is_current() else None
-        return stored is not None and stored.delivered <= self.position.delivered
-
     async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:
         if self._collection is None:  # A former leader may have stopped within a collection.
             await settle(self.source.commit)

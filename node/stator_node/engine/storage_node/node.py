@@ -120,9 +120,7 @@ class Node:
         self.ended = asyncio.Event()  # set when its disk has failed, or it is excluded
         self.failure: StorageFailed | None = None  # the error of its disk
         self.sources = Sources()  # of its metrics
-        # The time of the copy from which its volume was put back, if it was: `volume_watch.py`.
-        self.rewound_to: Callable[[], float | None] = lambda: None
-        self.on_succeeded: Callable[[str], None] = lambda _: None  # See `Seeds.on_succeeded`.
+        self.rewound_to: Callable[[], float | None] = lambda: None  # See `VolumeWatch`.
         self.reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
         self.deletion_clock = deletions = DeletionClock(clock)
         loop = asyncio.get_running_loop()
@@ -168,7 +166,6 @@ class Node:
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
-        self._keep_exclusions()
         self.peers = self._watch_disks()
         self.spaces = self._bound_space()
         self.file_sink = feeder.file_sink = self._take_table_files(folder)
@@ -252,6 +249,7 @@ class Node:
         cuts = LinkCuts(links, self.host.problems, lambda: contacts.heard)
         requests.reported[UNREACHED] = cuts.unreached
         requests.on_reached.append(cuts.said_to_run)
+        self._keep_exclusions()
         self.run(contacts.run)
         self.run(cuts.run)
         self.background += renewing(tls, links, server)

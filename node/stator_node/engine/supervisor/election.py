@@ -128,7 +128,7 @@ class Election:
 
     def _learn_exclusions(self, of_copy: Iterable[str]) -> None:
         if self._copy_of in ("", self._incarnation.name):
-            self._view.links.hello.excluded.add(of_copy)
+            self._view.links.hello.excluded.learn(of_copy)
 
     async def _poll(self) -> None:
         """Read the reports. While another leads a large pool, only news is needed at once."""

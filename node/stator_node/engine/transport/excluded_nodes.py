@@ -27,6 +27,15 @@ class ExcludedNodes(Collection[str]):
         """Call `listener` with each node that is added from now on."""
         self._listeners.append(listener)
 
+    def learn(self, of_peer: Iterable[str]) -> bool:
+        """Adopt a peer's set. Return False, and adopt nothing, if neither contains the other.
+
+        Two parts of the pool have then excluded each other, and joining the sets would stop both.
+        """
+        if (node_ids := set(of_peer)) > self._node_ids:
+            self.add(node_ids)
+        return node_ids <= self._node_ids
+
     def add(self, node_ids: Iterable[str]) -> None:
         added = sorted(set(node_ids) - self._node_ids)
         self._node_ids.update(added)

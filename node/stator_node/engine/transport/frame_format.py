@@ -163,8 +163,9 @@ class Hello:
         if peer.role == "node" and peer.receiver_id in (None, self.sender_id):
             self.incarnation.take(peer.incarnation.name)
         self.incarnation.learn(peer.incarnation)
-        if self.incarnation.name == peer.incarnation.name:
-            self.excluded.add(peer.excluded)
+        is_of_pool = self.incarnation.name == peer.incarnation.name
+        if is_of_pool and not self.excluded.learn(peer.excluded):
+            raise FrameRefused("two parts of this cluster have excluded each other: stop one")
         for node_id in (peer.sender_id, self.sender_id):
             if node_id in self.excluded:
                 raise FrameRefused(f"node {node_id} is excluded from this pool for good")

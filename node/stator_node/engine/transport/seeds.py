@@ -195,7 +195,7 @@ class Seeds:
             return False
         own.learn(found.incarnation)
         if own.name == found.incarnation.name:
-            self._hello.excluded.add(found.excluded)
+            self._hello.excluded.learn(found.excluded)
         self._complaints.well(name)
         self._met[address] = found.sender_id
         self._joined(found, address)

@@ -35,8 +35,7 @@ class QuorumRecovery(Feature):
         self.statuses: Callable[[], list[Json]] = list  # of the present control role
 
     def prepare(self, settings: ServerSettings) -> None:
-        seeds = getattr(settings, "seeds", ())
-        self.addresses = lambda: seeds
+        self.addresses = settings.node_seeds
 
     def _pool(self, view: ClusterView) -> Pool:
         from stator_node.features.quorum_recovery.reach import Pool
@@ -81,7 +80,7 @@ class QuorumRecovery(Feature):
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.quorum_recovery.source.requests import RecoveryRequests
 
-        RecoveryRequests(role.node, role.objects)
+        role.on_succeeded = RecoveryRequests(role.node, role.objects).note_successor
         self.find(Backups).tasks.register(*self._load_work(role.node.view))
 
 

@@ -2,7 +2,6 @@
 
 import pytest
 
-from stator_core.engine.partitions.state import RECOVERED_EPOCHS
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import DELETED
@@ -102,14 +101,6 @@ def test_a_replica_of_a_table_that_the_catalog_has_dropped_gives_no_name():
     assert not gateway.view.tables
 
 
-def test_a_recovered_replica_lifts_no_deny_before_it_is_confirmed():
-    gateway = Gateway()
-    gateway.hears(n1=[held(SHUT, 2, leads=True)])
-
-    assert gateway.hears(n1=[held(OPEN, RECOVERED_EPOCHS, leads=True)]) == SHUT
-    assert gateway.hears(n1=[held(OPEN_AGAIN, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN_AGAIN
-
-
 def test_a_partition_that_has_missed_a_deletion_gives_no_name_back():
     gateway, stale = Gateway(), held(OPEN, 1, LEFT)
 
@@ -139,9 +130,6 @@ def test_the_catalog_takes_the_name_of_a_table_without_a_leader(recorded, names)
     gateway.view.learn_catalog(CatalogCopy([recorded], recorded.revision))
 
     assert [*gateway.view.tables] == names
-    # A quorum recovery may lose both the deletion and its record.
-    recovered = OPEN.changed(revision=1_000)
-    assert gateway.hears(n1=[held(recovered, RECOVERED_EPOCHS + 1, leads=True)]) == OPEN
 
 
 def test_a_record_is_taken_whole_and_serves_as_it_does_at_the_partitions():

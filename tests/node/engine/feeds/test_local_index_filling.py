@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 from stator_core.engine.ingestion import index_files, item_batches
 from stator_core.engine.partitions.state import place_key
@@ -13,7 +12,6 @@ from stator_node.engine.feeds import index_feeder
 from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.ingestion import file_sinks
-from stator_node.features.backups.jobs.table_loader import TableLoader
 from support.backups.ingesting import FEW, filling
 from support.backups.restoring import LATEST
 from support.one_node import item
@@ -53,26 +51,3 @@ async def test_a_table_with_indexes_gets_its_items_by_files_and_then_its_entries
     assert fill.count["write_entries"] and not fill.count["write"]
     assert local_records("Copy") == local_records("Music")
     assert b"has got all its items" in refusals[0]
-
-
-@filling()
-async def test_local_indexes_that_are_deferred_again_are_filled_again_by_the_same_leader(fill):
-    """A quorum recovery does so to a table whose job begins again."""
-    end_filling, deferred = TableLoader._end_filling, []
-
-    async def defer_once_more(loader, table, amend):
-        if table.is_being_filled and not (table.defers_indexes or deferred):
-            await asyncio.sleep(2)  # The local indexes are whole by then.
-            deferred.append(table.changed(fill=replace(table.fill, defers_indexes=True)))
-            loader._lifecycle.save(deferred[0])
-            await asyncio.sleep(2)
-        else:
-            await end_filling(loader, table, amend)
-
-    fill.patch.setattr(TableLoader, "_end_filling", defer_once_more)
-    await fill.restore(**LATEST, GlobalSecondaryIndexOverride=[])  # A recovery replaces those.
-    async with asyncio.timeout(20):
-        assert (await fill.ended())["Status"] == "COMPLETED"
-
-    assert deferred
-    assert (await fill.call("Scan", TableName="Copy", IndexName="local"))["Count"] == len(FEW)

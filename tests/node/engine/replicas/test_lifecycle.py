@@ -290,16 +290,6 @@ async def test_a_child_gets_no_snapshot_while_its_parent_is_being_created(pod):
         receive_child(pod)
 
 
-@on_lone_pod
-async def test_a_quorum_recovery_carves_a_partition_out_of_another(pod):
-    carved = replace(STATE, descriptor=partition(TABLE, 2, HALF))
-
-    pod.host.lifecycle.create(carved, lambda: None, takes_keys=True)
-    await settled()
-
-    assert pod.partitions[2].state == carved
-
-
 @pytest.mark.parametrize("has_voted", [True, False])
 @on_lone_pod
 async def test_a_parent_is_not_created_after_its_child_has_arrived(pod, has_voted):

@@ -48,8 +48,3 @@ def test_a_damaged_record_or_a_later_version_is_passed_over(caplog):
 
     assert list(Records(store, "alarm", print)) == ["good"]
     assert len(caplog.records) == 2
-
-
-def test_a_kind_must_say_how_it_is_reconciled_after_a_recovery():
-    with pytest.raises(AssertionError, match="must say how 'new' is reconciled"):
-        Records(MemoryItemStore(), "new", print)

@@ -129,7 +129,7 @@ def test_a_node_that_has_followed_an_old_volume_stops_even_while_that_is_down(po
 
 
 @pytest.mark.thorough
-def test_three_moments_are_refused_and_recovered_from_the_newest(pool):
+def test_three_moments_are_refused(pool):
     copies = pool.copy("n3")
     write_and_wait(pool, "second")
     copies |= pool.copy("n1")
@@ -145,25 +145,15 @@ def test_three_moments_are_refused_and_recovered_from_the_newest(pool):
     pool.run(4)
 
     assert pool.rewound() == ["n1", "n3"]
-    assert "restore the pool from the archive" in pool.plan()["Warnings"][0]
-    assert pool.recover_and_repair() == ["n1", "n3"]
-    assert (pool.scan(), pool.scan("Later")) == (["first", "second", "third"], [])
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("kept", ["second", "forked"])
-def test_either_side_of_a_fork_can_be_kept(pool, kept):
-    older, copied_at = pool.copy("n1", "n2"), pool.node("n1").host.clock.now()
+def test_a_fork_stops_when_the_newest_volume_arrives(pool):
+    older = pool.copy("n1", "n2")
     write_and_wait(pool, "second")
     fork(pool, older)
 
     assert pool.rewound() == ["n1", "n2"] and refuses_writes(pool)
-    assert "later writes" in pool.plan()["Warnings"][1]
-    if kept == "forked":
-        pool.lose("n3")
-        assert all(each["MissingSince"] <= copied_at for each in pool.plan()["Partitions"])
-    pool.recover_and_repair()
-    assert pool.scan() == ["first", kept]
 
 
 def test_a_fork_between_two_marks_is_found_in_the_log(pool):
@@ -176,8 +166,6 @@ def test_a_fork_between_two_marks_is_found_in_the_log(pool):
     fork(pool, older)
 
     assert pool.rewound() == sorted(older)
-    pool.recover_and_repair()
-    assert pool.scan() == ["first", "second"]
 
 
 def test_an_election_just_after_the_copies_does_not_give_one_term_two_logs(pool):
@@ -197,16 +185,11 @@ def test_an_election_just_after_the_copies_does_not_give_one_term_two_logs(pool)
 def test_a_gateway_that_has_seen_more_than_all_volumes_stops_them(pool):
     copies = pool.copy(*ALL)
     pool.create_table("Later")
-    lost_identifier = pool.leader.catalog.tables["Later"].identifier
     pool.put_back(copies)
     pool.start(*ALL)
     pool.run(6)
 
     assert pool.rewound() == list(ALL)
-    pool.recover_and_repair()
-    pool.create_table("Other")
-    assert pool.leader.catalog.tables["Other"].identifier > lost_identifier
-    assert pool.scan() == ["first"] and not pool.rewound()
 
 
 @pytest.mark.thorough
@@ -264,24 +247,3 @@ def test_the_marks_of_a_busy_node_leave_in_the_packets_of_its_pings(pool):
         pool.run(0.2)
 
     assert len(sent_at[Kind.REQUEST]) >= 4 and sent_at[Kind.REQUEST] <= sent_at[Kind.PING]
-
-
-def test_a_zone_with_two_copies_goes_on_from_the_newer():
-    with copied_pool(nodes=4) as pool:
-        pool.lose_zone("n3")
-        copies, order = {}, ("n2", "n1", "n4")
-        for name in order:
-            write_and_wait(pool, f"before {name}")
-            copies |= pool.copy(name)
-        pool.create_table("Later")
-        lost_identifier = pool.leader.catalog.tables["Later"].identifier
-        pool.put_back(copies)
-        pool.start(*order)
-        pool.run(6)
-
-        plan = pool.plan()
-        assert {each["Name"] for each in plan["Partitions"]} == {TABLE, "stator:system"}
-        pool.recover_and_repair()
-        pool.create_table("Other")
-        assert pool.leader.catalog.tables["Other"].identifier > lost_identifier
-        assert pool.scan() == sorted(f"before {name}" for name in order)

@@ -8,8 +8,8 @@ import pytest
 
 from stator_core.engine.system_partition.head import LEASE_SECONDS
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage import exclusions
 from stator_node.engine.storage.pool_key import SEALED, PoolKey, PoolKeyRefused
-from stator_node.engine.supervisor import recoveries
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.election import (
     LOOK_SECONDS,
@@ -335,9 +335,9 @@ async def test_nothing_is_claimed_while_the_preparation_waits(led):
 
 @pytest.mark.parametrize("copy_of, excluded", [("born", ["lost"]), ("another", [])])
 @in_virtual_time
-async def test_only_a_copy_of_this_pool_says_who_is_excluded(led, monkeypatch, copy_of, excluded):
+async def test_only_a_copy_of_this_pool_says_who_is_excluded(led, copy_of, excluded):
     await FolderCopy(led.folder, led.system, led.system.head, PoolKey()).load(copy_of)
-    monkeypatch.setattr(recoveries, "excluded_nodes", lambda _: {"lost": "pod"})
+    led.folder.write([exclusions.operation(["lost"])], sync=True)
     led.begin()
     await asyncio.sleep(0.1)
     assert list(led.links.hello.excluded) == excluded

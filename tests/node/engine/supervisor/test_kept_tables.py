@@ -267,7 +267,7 @@ async def test_a_kept_primary_aborts_a_late_lock_and_decides_again_once_it_is_un
         await cluster.until(cluster.is_at_rest)
         with pytest.raises(ResourceNotFoundException):
             await cluster.count(HOME)
-        for pod in cluster.pods:  # As after a purge that a quorum recovery has lost.
+        for pod in cluster.pods:  # As after a purge that a copy of the catalog lacks.
             await cluster.ask(pod.node_id, 0, OperationCode.TABLES_GONE, [1])
         await asyncio.sleep(GONE_SECONDS)
         await cluster.undelete(HOME)

@@ -27,7 +27,7 @@ def test_all_hellos_of_a_process_learn_from_one_peer():
         replace(own, packs=True).admit(hello("a", "bc"))
 
     assert told == ["b", "c"]
-    with pytest.raises(FrameRefused, match="node b was excluded"):
+    with pytest.raises(FrameRefused, match="node b is excluded"):
         own.admit(hello("b"))
     assert list(own.excluded) == ["b", "c"]
 
@@ -36,14 +36,14 @@ def test_an_excluded_node_admits_nobody_once_it_knows():
     own = hello("b")
 
     for peer in (hello("a", "bc"), hello("gateway")):
-        with pytest.raises(FrameRefused, match="node b was excluded"):
+        with pytest.raises(FrameRefused, match="node b is excluded"):
             own.admit(peer)
 
 
 @pytest.mark.parametrize("name", ["a", "a node that joined a's part later"])
-def test_two_rival_recoveries_do_not_stop_each_other(name):
+def test_two_parts_that_have_excluded_each_other_do_not_stop_each_other(name):
     own = hello(name, "bc")
 
-    with pytest.raises(FrameRefused, match="recovered separately"):
+    with pytest.raises(FrameRefused, match="excluded each other"):
         own.admit(hello("gateway", "ac"))
     assert "a" not in own.excluded

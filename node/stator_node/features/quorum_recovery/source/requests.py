@@ -59,14 +59,13 @@ class RecoveryRequests:
         node.requests.register({OperationCode.QUORUM_RECOVERY: self._receive})
         node.requests.reported[SOURCES_OF] = self._seals.open_ids
         node.requests.on_reached.append(self._note_reached)
-        node.on_succeeded = self._note_successor
         node.background.append(when_cancelled(self._tasks.cancel))
 
     def _note_reached(self, node_ids: list[str]) -> None:
         """Note that a gateway or supervisor reaches these nodes, which this one does not."""
         self._reached_at |= dict.fromkeys(node_ids, self._now())
 
-    def _note_successor(self, successor: str) -> None:
+    def note_successor(self, successor: str) -> None:
         self._tasks.start(self._seals.note_successor(successor))
 
     def _receive(self, request: Request) -> None:

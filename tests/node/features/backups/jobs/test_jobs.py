@@ -30,7 +30,7 @@ def test_a_job_goes_on_from_its_saved_facts_and_is_kept_for_its_time(caplog):
                 steps.append(job.facts["left"].pop())
                 jobs.save(job)
 
-        jobs.register(COUNT, work, print)
+        jobs.register(COUNT, work)
         jobs.resume()
         return jobs
 
@@ -66,7 +66,7 @@ def test_only_a_job_that_waits_and_does_not_get_on_is_overdue():
                 job.waits_for = job.name
                 await asyncio.Future()
 
-        jobs.register(WAIT, work, print)
+        jobs.register(WAIT, work)
         for name in ("stuck", "slow", FOR_TURN, FOR_ARCHIVE):
             jobs.start(WAIT, name, {})
         for half_hours in range(60):

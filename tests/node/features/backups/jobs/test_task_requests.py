@@ -14,10 +14,14 @@ from support.backups.memory_store import MemoryStore
 from support.engine.lone_pod import on_lone_pod
 
 
+def register_anew(pod, folder):
+    pod.node.requests.register = lambda _: None  # The pod has its runner already.
+    return task_requests.register(pod.node, MemoryStore(), folder)
+
+
 @on_lone_pod
 async def test_a_task_of_an_unknown_kind_fails_and_can_be_ended(pod):
-    assert TASKS not in pod.node.requests.report()  # It has no archive yet.
-    task_requests.register(pod.node, MemoryStore(), None)
+    assert TASKS not in pod.node.requests.report()  # It has no archive, and runs tasks anyway.
     named = {"id": ["job", "one", 0]}
 
     begun = pod.ask(OperationCode.TASK, named | {"facts": {"work": "new"}, "progress": {}})
@@ -31,7 +35,7 @@ async def test_a_start_removes_the_scratch_files_and_nothing_else(pod, tmp_path)
         (tmp_path / folder).mkdir()
         (tmp_path / folder / "file").touch()
 
-    task_requests.register(pod.node, MemoryStore(), tmp_path)
+    register_anew(pod, tmp_path)
 
     assert [*tmp_path.glob("*/file")] == [tmp_path / "rocksdb" / "file"]
 
@@ -46,7 +50,7 @@ async def test_a_task_sorts_no_changes_in_the_reserve_of_the_disk(pod, tmp_path,
     monkeypatch.setattr(task_requests, "WORKS", {"sort": sort})
     monkeypatch.setattr(changed_items, "LOOK_BYTES", 1)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=900 << 20))
-    task_requests.register(pod.node, MemoryStore(), tmp_path)
+    register_anew(pod, tmp_path)
     pod.node.reserve_bytes = lambda: 1 << 30
     asked = {"id": ["job", "one", 0], "facts": {"work": "sort"}, "progress": {}}
 

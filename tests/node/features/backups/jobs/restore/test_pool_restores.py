@@ -6,12 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.quorum_recovery.rewind import Rewind
 from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.writing import archiver
-from stator_node.features.backups.jobs.facts import RESTORE
-from stator_node.features.backups.jobs.restore import pool_restores
 from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
 from stator_node.features.vectors.rows import entry_of
@@ -62,22 +59,6 @@ async def test_a_transaction_of_which_one_table_is_archived_is_in_neither(monkey
     await pool.restore("Alone", UseLatestRestorableTime=True, **source)
     await pool.ended()
     assert "torn" in await pool.keys("Alone")
-
-
-@in_virtual_time
-async def test_after_a_quorum_recovery_it_restores_no_users_unless_it_is_asked_again():
-    pool = await lost_pool()
-    await pool.ask(ClientToken="one")
-    pool.archive.before = lambda *_: asyncio.Event().wait()
-    await pool.restart()
-    pool.archive.before = at_once
-
-    pool.process.backups.jobs.reconcile(Rewind(includes_records=True))
-
-    assert "ask for it again" in (await pool.restore_all())["Message"]
-    assert pool.users == []
-    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
-    assert pool.users == ["teller"]
 
 
 @in_virtual_time
@@ -382,29 +363,6 @@ async def test_no_table_serves_if_the_records_cannot_be_restored():
     assert (pool.tables, pool.users) == ({}, [])
     obstacles.clear()
     assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
-
-
-@in_virtual_time
-async def test_after_a_quorum_recovery_it_begins_no_further_table_unless_it_is_asked_again():
-    def only_one_table(_):
-        return pool_restores.ACTIVATING_MAX if pool.process.backups.jobs.of(RESTORE) else 0
-
-    pool = await lost_pool()
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(pool_restores.PoolRestores, "_activating", only_one_table)
-        await pool.ask(ClientToken="one")
-        await asyncio.sleep(1)
-        assert (pool.users, list(pool.tables)) == (["teller"], ["Ann"])
-        pool.iam("DeleteUser", UserName="teller")
-        pool.archive.before = lambda *_: asyncio.Event().wait()
-        await pool.restart()
-    pool.archive.before = at_once
-
-    pool.process.backups.jobs.reconcile(Rewind(includes_records=True))
-
-    assert "ask for it again" in (await pool.restore_all())["Message"]
-    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
-    assert (pool.users, sorted(pool.tables)) == ([], ["Ann", "Bob"])
 
 
 @in_virtual_time

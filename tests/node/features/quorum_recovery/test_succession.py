@@ -1,0 +1,35 @@
+"""A sealed pool's successor is born on the empty nodes that there are."""
+
+import pytest
+
+from simulation.product.stories import INDEXED, KEYS
+from simulation.quorum_recovery.losing import POOL
+
+pytestmark = pytest.mark.long
+
+
+def test_it_begins_in_one_zone_and_grows_to_three(lone_survivor):
+    async def story(pool):
+        await pool.recover(zones=["z1"])
+        assert await pool.keys() == await pool.keys(IndexName="by-g") == KEYS
+
+        pool.allow_time()
+        pool.add_nodes(["z2", "z3"])
+        await pool.until_copies(3)
+
+    lone_survivor(story, POOL, **INDEXED)
+
+
+def test_it_says_that_it_waits_for_nodes_and_for_room(lone_survivor):
+    async def story(pool):
+        plan_id = await pool.confirm(zones=())
+        await pool.until_state(plan_id, "COPYING", "start 3 empty storage nodes")
+        pool.add_nodes(["z1", "z2", "z3"])
+        small = pool.region.processes("node")[-1]
+        room, small.free_bytes = small.free_bytes, 1 << 30  # only its reserve
+
+        await pool.until_state(plan_id, "COPYING", "z3 has too little room")
+        small.free_bytes = room
+        await pool.until_state(plan_id, "RECOVERED")
+
+    lone_survivor(story, POOL)
