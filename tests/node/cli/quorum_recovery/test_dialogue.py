@@ -1,20 +1,20 @@
-"""Nothing is carried out before the plan was shown and its id was typed."""
+"""What `stator recover` asks and shows."""
 
 import io
+from types import SimpleNamespace
 
 import pytest
 
-from core.engine.quorum_recovery.surveys import replica, surveys
-from stator_core.engine.quorum_recovery import answers
-from stator_core.engine.quorum_recovery.plan import plan
-from stator_core.engine.quorum_recovery.record import Recovery, TableLoss
+from core.features.quorum_recovery.surveys import POOL, replica, surveys, system_on
+from stator_core.features.quorum_recovery import answers
+from stator_core.features.quorum_recovery.answers import State
+from stator_core.features.quorum_recovery.plan import plan
+from stator_core.features.quorum_recovery.recovery import Recovery, Scope
 from stator_node.cli.endpoint import Refused
-from stator_node.cli.quorum_recovery.dialogue import converse, plan_text, summary
+from stator_node.cli.quorum_recovery import dialogue
 
-FOUND = surveys(replica("a"))
-PLAN = answers.of_plan(plan(FOUND, ()), FOUND)
-LOSSES = tuple(TableLoss(f"T{number}", "", 60.0) for number in range(30))
-RESULT = answers.of_result(Recovery("id", 1, 90.0, "ann", losses=LOSSES), plan([], ()))
+PLAN = answers.of_plan(plan(surveys(*system_on("a"), replica("a")), accepts_empty=False), {})
+ID = PLAN["PlanId"]
 
 
 class Terminal(io.StringIO):
@@ -22,24 +22,61 @@ class Terminal(io.StringIO):
         return True
 
 
-@pytest.mark.parametrize("typed", [Terminal("yes\n"), Terminal(), io.StringIO(PLAN["PlanId"])])
-def test_without_the_id_from_a_terminal_only_the_plan_is_shown(typed):
-    with pytest.raises(Refused, match=f"Nothing was changed.*--confirm {PLAN['PlanId']}"):
-        converse({None: PLAN}.__getitem__, None, "table", typed, out := io.StringIO())
-
-    assert "Music 1 0000000000000000 a since 1970-01-01T00:01:00Z" in " ".join(
-        out.getvalue().split()
-    )
+def status(state, message=None, **members):
+    return answers.status(Recovery(ID, Scope.POOL, POOL, 0, "ann"), state, message) | members
 
 
-def test_warnings_are_shown_also_without_partitions():
-    assert "- a warning" in plan_text(PLAN | {"Partitions": [], "Warnings": ["a warning"]})
+@pytest.fixture
+def converse(monkeypatch):
+    monkeypatch.setattr(dialogue, "LOOK_SECONDS", 0)
+
+    def run(replies, keyboard=None, **flags):
+        out, replies = io.StringIO(), iter(replies)
+
+        def ask(plan_id, wish):
+            run.asked.append((plan_id, wish))
+            if isinstance(reply := next(replies), Refused):
+                raise reply
+            return reply
+
+        steps = {"confirm": None, "cancelled": None, "accepted": None, "output": "text"} | flags
+        dialogue.converse(ask, SimpleNamespace(**steps), keyboard or io.StringIO(), out)
+        return out.getvalue()
+
+    run.asked = []
+    return run
 
 
-def test_the_result_lists_every_table_and_the_status_some():
-    ask, out = {None: PLAN, PLAN["PlanId"]: RESULT}.__getitem__, io.StringIO()
+@pytest.mark.parametrize("keyboard", [Terminal("yes\n"), io.StringIO(f"{ID}\n")])
+def test_only_the_id_typed_at_a_terminal_confirms(converse, keyboard):
+    with pytest.raises(Refused, match=f"Nothing was changed.* --confirm {ID}"):
+        converse([PLAN], keyboard)
 
-    converse(ask, None, "table", Terminal(PLAN["PlanId"] + "\n"), out)
+    assert converse.asked == [(None, None)]
 
-    assert "T29: since" in out.getvalue() and "ONE copy" in out.getvalue()
-    assert "and 10 more" in summary(RESULT)
+
+def test_it_shows_the_plan_and_follows_the_copy_through_a_silence(converse, capsys):
+    doubtful = [{"TableName": "Music", "Key": "the key", "Transaction": "t"}]
+    replies = [
+        PLAN,
+        status(State.COPYING, Percent=40),
+        Refused("nobody answers"),
+        status(State.RECOVERED, DoubtfulItems=doubtful),
+    ]
+
+    text = converse(replies, Terminal(f"{ID}\n"))
+
+    assert "A new pool needs 3 pods" in text and "since 1970-01-01T00:01:40Z" in text
+    assert f"--accept {ID}" in text and "the key" in text
+    assert "40%" in capsys.readouterr().err
+
+
+def test_a_failure_names_the_way_on(converse):
+    with pytest.raises(Refused, match=f"has failed: no room.*--cancel {ID}"):
+        converse([status(State.FAILED, "no room")], confirm=ID)
+
+
+def test_cancelling_and_accepting_pass_their_wish(converse):
+    assert "is CANCELLED" in converse([status(State.CANCELLED)], cancelled=ID)
+    assert "is ACCEPTED" in converse([status(State.ACCEPTED)], accepted=ID)
+    assert converse.asked == [(ID, "CANCEL"), (ID, "ACCEPT")]

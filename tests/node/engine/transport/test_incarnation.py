@@ -2,6 +2,7 @@
 
 import pytest
 
+from stator_core.engine.system_partition import birth
 from stator_node.engine.transport.excluded_nodes import ExcludedNodes
 from stator_node.engine.transport.frame_format import (
     FrameRefused,
@@ -44,3 +45,31 @@ def test_a_peer_of_another_incarnation_is_refused_and_not_believed():
     with pytest.raises(FrameRefused, match="new is of incarnation y, and this process of x"):
         own.admit(hello("new", "y", excluded=["survivor"]))
     assert (own.incarnation.name, list(own.excluded)) == ("x", [])
+
+
+def successor(now, *, has_served):
+    lost = birth.incarnation_of_migrated("cluster")
+    return Incarnation(birth.successor_of(lost, now, "0" * 16), has_served=has_served)
+
+
+@pytest.mark.parametrize(
+    "earlier_serves, later_serves, yielding",
+    [(False, False, "earlier"), (False, True, "earlier"), (True, False, "later"), (True, True, "")],
+)
+def test_of_two_successors_none_takes_the_place_of_one_that_serves(
+    earlier_serves, later_serves, yielding
+):
+    earlier = successor(1e9, has_served=earlier_serves)
+    later = successor(2e9, has_served=later_serves)
+
+    assert earlier.yields_to(later) == (yielding == "earlier")
+    assert later.yields_to(earlier) == (yielding == "later")
+
+
+def test_a_successor_is_provisional_until_any_of_its_processes_says_that_it_serves():
+    own = successor(1e9, has_served=False)
+
+    own.learn(successor(2e9, has_served=True))
+    assert own.is_provisional
+    own.learn(successor(1e9, has_served=True))
+    assert not own.is_provisional

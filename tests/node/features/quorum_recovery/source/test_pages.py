@@ -7,7 +7,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.quorum_recovery.source import pages
 from stator_node.interfaces import StorageDamaged
 from stator_node.memory import MemoryItemStore
-from support.virtual_time import in_virtual_time
+from support.virtual_hosts import in_virtual_time
 
 KEYS = [place_key(1, number << 50) + b"key" for number in range(1, 600)]
 START, END = place_key(1, 0), place_key(1, HASH_SPACE)

@@ -1,7 +1,5 @@
 """A survivor says when it lacks its table's key, and reads an encrypted directory."""
 
-import asyncio
-
 import pytest
 
 from simulation.product.outside import TABLE_KEY
@@ -23,7 +21,7 @@ def test_a_missing_key_is_an_obstacle_until_it_is_back(lone_survivor):
         outside.failing["key"] = 0
         outside.write_keys()
         while (await pool.planned())["Obstacles"]:
-            await asyncio.sleep(10)
+            await pool.client.wait("the survivor has not found its key yet")
         await pool.recover()
         assert await pool.keys() == KEYS
         assert TABLE_KEY in str(

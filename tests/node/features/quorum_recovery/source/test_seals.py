@@ -74,8 +74,8 @@ def test_partitions_that_kept_their_majority_are_sealed_with_their_table(follow)
         with pool.without_supervisor():
             plan_id = await pool.confirm()
             for key in KEYS[:8]:
+                body = {"TableName": "Music", "Item": item_of(key)}
                 with pytest.raises(Failed):
-                    body = {"TableName": "Music", "Item": item_of(key)}
                     await pool.client.once(pool.region, "PutItem", body)
                 pool.allow_time()
 
