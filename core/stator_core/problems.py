@@ -14,7 +14,7 @@ from typing import Any
 
 from stator_core.exposition import Family, Reading, by
 
-# How the last line of a storage node begins, if a quorum recovery has gone on without it.
+# How the last line of a storage node begins, if an earlier release has shut it out for good.
 NODE_EXCLUDED = "NodeExcluded: "
 
 

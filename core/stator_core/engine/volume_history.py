@@ -39,7 +39,7 @@ class VolumeHistory:
 
     def compared(self, remembered: int) -> VolumeHistory:
         """Return the history as it is, unless it lacks this mark that another process remembers."""
-        if remembered > self.mark:  # Adopted, so that it does not count again after a recovery.
+        if remembered > self.mark:  # Adopted, so that it does not count again later.
             return replace(self.rewound(), mark=remembered)
         return self.compared_with_gaps(remembered, self.gaps)
 

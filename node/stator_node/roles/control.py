@@ -36,8 +36,6 @@ from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_core.engine.partitions.descriptor import PartitionDescriptor
-    from stator_core.engine.quorum_recovery.record_kinds import Reconciler
-    from stator_core.engine.quorum_recovery.rewind import Rewind
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.cluster_client.reported_replica import ReportedReplica
     from stator_node.engine.cluster_client.reports import NodeView
@@ -164,9 +162,6 @@ class ControlRole(Role):
         self.status: dict[str, Callable[[], object]] = {}  # further members of a cluster's status
         self.ask_region: AskRegion | None = None  # where there are Regions
         self.listeners: dict[str, RegionListener] = {}  # by the member of a Region's message
-        # After a quorum recovery, each corrects its records before the role starts. It may be
-        # called again after a crash, and raises StorageFailed.
-        self.reconcilers: dict[Reconciler, Callable[[Rewind], None]] = {}
         # Each gets a kept table and the table that it is to become. It raises DynamoDBError to
         # refuse that, and otherwise returns sentences for the answer's Notes.
         self.before_undeletion: list[Callable[[Table, Table], Iterable[str]]] = []

@@ -28,7 +28,7 @@ class Head:
 
     `revision` counts the writes of all epochs, and `account_revision` is the last that changed the
     account. `catalog_version` names the last that changed the catalog. It has that write's epoch in
-    it, so it never comes twice, even if a quorum recovery has turned the revisions back.
+    it, so it never comes twice, even if volumes from snapshots turn the revisions back.
     """
 
     epoch: int = 0

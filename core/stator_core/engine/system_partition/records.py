@@ -27,7 +27,7 @@ SYSTEM_IDENTIFIER: Final = 0
 SYSTEM_PARTITION: Final = 0
 SYSTEM_NAME: Final = "stator:system"  # No client can name it.
 TOKENS_START: Final = 1 << 63
-TOKENS_NAME: Final = "stator:tokens"  # of their own partitions, in a recovery's plan
+TOKENS_NAME: Final = "stator:tokens"  # of their own partitions
 
 ACCOUNT_PREFIX: Final = b"account/"
 MINUTES_PREFIXES: Final = (b"past/points/", b"past/series/")

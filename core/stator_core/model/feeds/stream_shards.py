@@ -210,8 +210,8 @@ def trimmed(shards: Shards, until: int) -> Shards:
 def with_known_parents(shards: Sequence[Shard]) -> Iterator[Shard]:
     """Yield the shards of one stream, from all partitions, each with a parent that readers find.
 
-    A quorum recovery's survivor may have missed the shard that was split. Then the older records
-    are in that partition's last shard before the child. A trimmed parent has none, and stays named.
+    An earlier release may have stored a partition without the shard that was split. Then the older
+    records are in its last shard before the child. A trimmed parent has none, and stays named.
     """
     known = {each.shard_id for each in shards}
     by_partition = defaultdict(list)

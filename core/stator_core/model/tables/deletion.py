@@ -26,7 +26,7 @@ class Deletion(Record):
     recovery_days: int = 0
     was_replica: bool = False
     had_kinesis: bool = False
-    is_partly_lost: bool = False  # A quorum recovery has replaced a partition by an empty one.
+    is_partly_lost: bool = False  # Some partition of it will never serve again.
 
     @property
     def is_endless(self) -> bool:

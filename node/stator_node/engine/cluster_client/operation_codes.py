@@ -77,7 +77,7 @@ class OperationCode(IntEnum):
     CLUSTER_HOT = 72
     CLUSTER_FINALIZE = 73
     RAISE_FORMAT_LEVEL = 74  # `level_requests.py`
-    QUORUM_RECOVERY = 75  # `quorum_recovery/requests.py`
+    SOURCE = 75  # `quorum_recovery/source/requests.py`
     CLUSTER_UNDELETE = 76
     CLUSTER_PURGE = 77
     CLUSTER_LOG_LEVEL = 78

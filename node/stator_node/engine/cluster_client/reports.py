@@ -36,8 +36,7 @@ def newest_feeds(
 ) -> dict[int, FeedView]:
     """Return a table's feeds by partition.
 
-    A quorum recovery cannot exclude a lost node that no survivor knows. Its last report may have a
-    longer log than the recovered partition, or the child of a split that the recovery has undone.
+    A silent node's last report counts only for the partitions that the table still has.
     """
     current = {it.partition_id for it in known.partitions} if known and not known.gaps() else None
     feeds: dict[int, FeedView] = {}

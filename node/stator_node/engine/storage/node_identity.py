@@ -64,7 +64,7 @@ def take(path: Path, identity: NodeIdentity) -> None:
 
 
 def exclude(path: Path, identity: NodeIdentity) -> NoReturn:
-    """Mark the directory of a node that a quorum recovery has excluded. Raises FolderRefused."""
+    """Mark the directory of a node that an earlier release has excluded. Raises FolderRefused."""
     _write(path, replace(identity, is_excluded=True))
     raise _exclusion(path, identity)
 

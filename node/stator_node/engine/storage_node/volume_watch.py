@@ -56,7 +56,7 @@ ADVICE: Final = (
     "recover` or `stator recover`, which shows what may be missing, or restore the pool from the "
     "archive."
 )
-ANSWERED_WHILE_REWOUND: Final = OperationCode.QUORUM_RECOVERY, OperationCode.NODE_HEALTH
+ANSWERED_WHILE_REWOUND: Final = OperationCode.SOURCE, OperationCode.NODE_HEALTH
 
 
 class VolumeWatch:

@@ -46,7 +46,7 @@ class ClusterLevel:
 
     @property
     def number(self) -> int:
-        """The record is behind the nodes only after a migration or a quorum recovery."""
+        """The record is behind the nodes only after a migration."""
         return max(self._record.format_level, self._view.links.format_level)
 
     async def obstacles(self, wanted: int) -> list[str]:

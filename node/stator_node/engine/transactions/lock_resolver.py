@@ -22,7 +22,7 @@ from stator_node.engine.transactions import fan_out
 from stator_node.pending import Pending, Tasks
 
 ANSWER_SECONDS = 0.5
-# Then the supervisor is asked again, because a quorum recovery may have lost a table's purge.
+# Then the supervisor is asked again, because volumes from snapshots may lack a table's purge.
 GONE_SECONDS = 3.0
 
 

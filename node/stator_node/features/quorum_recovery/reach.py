@@ -107,7 +107,7 @@ class Reach:
         self, node_id: str, question: str, argument: object, seconds: float = ANSWER_SECONDS
     ) -> bytes:
         body = orjson.dumps([question, argument])
-        return await self.request(node_id, OperationCode.QUORUM_RECOVERY, body, seconds)
+        return await self.request(node_id, OperationCode.SOURCE, body, seconds)
 
     async def ask(
         self, node_id: str, question: str, argument: object, seconds: float = ANSWER_SECONDS

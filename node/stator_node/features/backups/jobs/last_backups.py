@@ -150,8 +150,8 @@ class LastBackups:
     def _last_backup(self, table: Table) -> Backup | None:
         """Return the SYSTEM backup of the table's present deletion.
 
-        A quorum recovery can bring a deleted table back, on a new timeline. The backup of the first
-        deletion then lacks its later writes, unless it has come back without any replica.
+        An earlier release could bring a deleted table back, on a new timeline. The backup of the
+        first deletion then lacks its later writes, unless it has come back without any replica.
         """
         for each in self._backups.all():
             if each.is_system and each.pin.table.table_id == table.table_id:

@@ -1,4 +1,4 @@
-"""Answers QUORUM_RECOVERY on a storage node. Its body is the JSON `[question, argument]`.
+"""Answers SOURCE on a storage node. Its body is the JSON `[question, argument]`.
 
     survey     everything that a plan needs
     exchange   {"statuses", "wishes", "serves"}: takes these, and answers a survey without replicas
@@ -56,7 +56,7 @@ class RecoveryRequests:
         self._reached_at: dict[str, float] = {}
         self._statuses: dict[str, tuple[Json, float]] = {}  # by plan, with the time of the telling
         self._wishes: dict[str, tuple[str, float]] = {}  # likewise
-        node.requests.register({OperationCode.QUORUM_RECOVERY: self._receive})
+        node.requests.register({OperationCode.SOURCE: self._receive})
         node.requests.reported[SOURCES_OF] = self._seals.open_ids
         node.requests.on_reached.append(self._note_reached)
         node.background.append(when_cancelled(self._tasks.cancel))
