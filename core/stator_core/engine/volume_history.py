@@ -61,6 +61,5 @@ class VolumeHistory:
         return replace(self, rewound_to=self.gaps[-1][0] if self.gaps else self.mark)
 
 
-
 def _mark_at(now: float) -> int:
     return int(now * MARKS_PER_SECOND)

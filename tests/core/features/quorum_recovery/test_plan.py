@@ -2,7 +2,15 @@
 
 from dataclasses import replace
 
-from core.features.quorum_recovery.surveys import HIGH, LOW, MUSIC, POOL, replica, surveys, system_on
+from core.features.quorum_recovery.surveys import (
+    HIGH,
+    LOW,
+    MUSIC,
+    POOL,
+    replica,
+    surveys,
+    system_on,
+)
 from stator_core.engine.system_partition.birth import successor_of
 from stator_core.features.quorum_recovery.plan import Outcome, plan, under_way
 from stator_core.features.quorum_recovery.recovery import Recovery, Scope, Seal

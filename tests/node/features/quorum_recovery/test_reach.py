@@ -6,6 +6,7 @@ import pytest
 
 from simulation.product.stories import KEYS
 from simulation.quorum_recovery.losing import POOL, data_of
+from stator_core.features.quorum_recovery.succession import SETTLED_SECONDS
 from stator_core.problems import Cause
 
 pytestmark = pytest.mark.long
@@ -28,6 +29,8 @@ def test_both_sides_are_named_and_neither_is_harmed(follow):
             plan_id = await pool.confirm(zones=["z1"])
             side.append(region.processes("node")[-1])
             network.partition(*([each.name for each in side] for side in sides))
+            await asyncio.sleep(SETTLED_SECONDS)
+            pool.allow_time()
             await pool.until_state(plan_id, "RECOVERED")
             await pool.until_joined()
         before = data_of(first), data_of(second)

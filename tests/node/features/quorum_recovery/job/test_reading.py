@@ -43,6 +43,7 @@ def test_another_survivor_stands_in_for_a_damaged_item(follow):
         pool.lose([lost])
         older.crash(power=True)
         older.node.disk.put_back(copy)
+        older.is_put_back = True
         await asyncio.sleep(3)
         damage(newest, "Music", KEYS[0])
         damage(older, "Music", KEYS[1])

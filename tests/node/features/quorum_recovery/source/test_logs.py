@@ -24,7 +24,7 @@ def test_an_acknowledged_write_that_the_survivor_has_not_applied_is_there(follow
         pool.lose([leader])
         survivor.crash(power=True)
         await asyncio.sleep(3)
-        assert b"last" not in b"".join(value for _, value in data_of(survivor)["items"])
+        assert b"last" not in b"".join(value for _, value in data_of(survivor, 1))
 
         await pool.recover()
 

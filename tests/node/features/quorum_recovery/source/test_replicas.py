@@ -50,6 +50,7 @@ def test_three_rewound_volumes_are_read_from_the_newest(follow):
         for node, copy in copies.items():
             node.crash(power=True)
             node.node.disk.put_back(copy)
+            node.is_put_back = True
 
         plan = await pool.planned()
         await pool.recover()
