@@ -53,8 +53,8 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.settings import GatewaySettings, SupervisorSettings
-from support.engine.catalogs import catalog_of
 from support.small_cluster import INCARNATION
+from support.storage.catalogs import catalog_of
 from support.virtual_hosts import ExecutorSyncs
 
 ZONES = ("z1", "z2", "z3")

@@ -17,7 +17,7 @@ from stator_node.features.encryption.flags import KeySettings
 from stator_node.migrations import folders
 from stator_node.processes.damaged_files import damage_in
 from support import forked
-from support.engine.catalogs import catalog_of
+from support.storage.catalogs import catalog_of
 from support.storage.damaged_files import flip
 from support.storage.earlier_folders import change_format, contents, recorded
 

@@ -10,7 +10,7 @@ from stator_node.engine.supervisor.record import RECORD_KEY, SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.memory import MemoryItemStore
 from stator_node.migrations import half_deleted
-from support.engine.catalogs import catalog_of
+from support.storage.catalogs import catalog_of
 from support.table_bodies import NOW, active, create_body
 
 NOT_KEPT = active(create_body()).changed(status="DELETING", deletion=Deletion(NOW, "REQUESTED", ""))

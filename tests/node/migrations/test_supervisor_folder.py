@@ -27,8 +27,8 @@ from stator_node.memory import MemoryItemStore
 from stator_node.migrations import incarnations, supervisor_folder
 from stator_node.migrations.supervisor_folder import Move, has_control_store
 from support.birth.unborn_pods import unborn_pods
-from support.engine.catalogs import catalog_of
 from support.small_cluster import CLUSTER, give_birth
+from support.storage.catalogs import catalog_of
 from support.virtual_hosts import in_virtual_time
 
 NODES = "n0", "n1", "n2"

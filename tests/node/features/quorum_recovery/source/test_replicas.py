@@ -24,7 +24,8 @@ def test_a_survivor_that_missed_a_change_of_ranges_gives_all_its_items(follow, m
             pool.world.network.isolate(survivor.name)
             await task
         else:  # A merge waits for every node's freeze.
-            while not any(hosted.state.frozen_for for hosted in survivor.replicas):  # noqa: ASYNC110
+            held = survivor.replicas
+            while not any(hosted.state.frozen_for for hosted in held):  # noqa: ASYNC110
                 await asyncio.sleep(0.001)
             task.cancel()
         pool.lose(lost)
