@@ -82,7 +82,10 @@ def _of_pool(planned: Plan) -> Iterator[str]:
 def _of_tables(planned: Plan) -> Iterator[str]:
     has_others = any(_is_refilled(named) for named in planned.losses)
     if not (planned.copied or has_others):
-        yield "No partition that has lost its majority has a replica that could be read."
+        yield (
+            "No partition that has lost its majority has a replica that could be read. Bring a "
+            "lost node back, or delete those tables and give them up with `stator purge`."
+        )
     room = Counter[str]()
     for survey in planned.surveys:
         room[survey.zone] += 0 if survey.is_rewound else survey.room_bytes

@@ -133,6 +133,7 @@ class Plan:
             by,
             is_audited,
             self.accepts_empty,
+            promised=tuple(sorted(tables)),
             source_nodes=tuple(sorted(holders)),
             nodes_needed=self.nodes_needed,
             bytes_needed=self.bytes_needed,

@@ -53,6 +53,7 @@ class Recovery(Record):
     is_audited: bool = False  # It has passed a gateway, whose audit has therefore seen it.
     accepts_empty: bool = False
     tables: tuple[int, ...] = ()
+    promised: tuple[int, ...] = ()  # the tables that its plan has shown as copied, in any scope
     indexes: tuple[int, ...] = ()
     token_partitions: tuple[int, ...] | None = None  # that have survivors. None: none is lost.
     source_nodes: tuple[str, ...] = ()  # that the plan has counted on, in the order of asking
