@@ -175,9 +175,27 @@ class _Person:
                     return await lost_regions.lose_pools(self._scene, self._pool)
                 if plan["Scope"] == "NONE":
                     return None
-                if not plan["Obstacles"]:
+                if not (plan["Obstacles"] or self._awaits_a_key(plan)):
                     return plan
+                if {each["Outcome"] for each in plan["Tables"]} == {"LEFT_OUT"}:
+                    await self._give_up(plan)
             await self._run.client.wait(f"a recovery cannot begin: {plan['Obstacles']}")
+
+    def _awaits_a_key(self, plan):
+        destroyed = {each.table_id for each in self._recovery.pool.keyless}
+        left_out = {each["TableId"] for each in plan["Tables"] if each["Outcome"] == "LEFT_OUT"}
+        return "lack their encryption key" in str(plan) and not left_out <= destroyed
+
+    async def _give_up(self, plan):
+        """Purge the deleted tables of which nothing can be read."""
+        if plan["Scope"] == "TABLES" and "No partition" in str(plan["Obstacles"]):
+            self._take_tables(plan)
+            for each in plan["Tables"]:
+                await self._purge(each["Name"], each["TableId"])
+
+    async def _purge(self, name, table_id):
+        with contextlib.suppress(Refused):
+            await self._ask("StatorPurgeTable", TableName=name, TableId=table_id)
 
     async def _carry_out(self, plan):
         run, recovery = self._run, self._recovery
@@ -204,6 +222,9 @@ class _Person:
         await self._judge(plan, status, heirs)
         while (status := await ask(Action="ACCEPT"))["State"] != "ACCEPTED":
             await run.client.wait(f"a recovery is not accepted: {status}")
+        for each in status["Tables"] if self._pool.kept_seconds < DAY else ():
+            if each["Outcome"] == "KEPT":  # Such a copy stays for a day in any pool.
+                await self._purge(each["Becomes"], each["NewTableId"])
         _remove(self._pool.sources)
 
     async def _follow(self, plan, ask):
