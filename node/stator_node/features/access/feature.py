@@ -111,6 +111,7 @@ class Access(Feature):
         from stator_node.features.access.wiring import fetched_account
 
         self.directory = self.directory or fetched_account(role, calls)
+        self.directory.is_incomplete = lambda: calls.view.links.hello.incarnation.is_provisional
         self.gateway(role)
 
     def gateway(self, role: GatewayRole) -> None:

@@ -27,6 +27,7 @@ NEVER_RECEIVED: Final = f"This gateway has not yet heard who has access: {WAITS_
 TOO_OLD: Final = (
     "This gateway has not heard who has access for too long, and serves administrators only."
 )
+INCOMPLETE: Final = "This pool has not yet got its users and keys back."
 
 # The account, an access key id, a session token -> the key of a session, with its principal.
 # None: the account did not issue it. Raises DynamoDBError.
@@ -47,6 +48,7 @@ class AccountCache:
     def __init__(self, clock: Clock, patience_seconds: float = math.inf) -> None:
         self.newest: Account | None = None  # however old
         self.sessions: Sessions | None = None
+        self.is_incomplete: Callable[[], bool] = lambda: False  # Its keys are still to come.
         self.uses: dict[str, Use] = {}  # by access key id; whoever keeps them takes them away
         self._clock = clock
         self._patience = patience_seconds
@@ -107,6 +109,8 @@ class AccountCache:
         """Return the key if it may sign, or else None. Raises DynamoDBError."""
         account = self.account()
         key = account.keys.get(access_key_id)
+        if key is None and self.is_incomplete():
+            raise ServiceUnavailable(INCOMPLETE)
         if key is None:
             return self._session(account, access_key_id, token)
         user = account.user_of(key)
