@@ -20,7 +20,7 @@ from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, chec
 from stator_core.requests.tables.members import read_table_name
 from stator_node import machine
 from stator_node.features.backups.jobs.context import BackupContext, Operation
-from stator_node.features.backups.jobs.facts import POOL_RESTORE, REHEARSAL, RESTORE
+from stator_node.features.backups.jobs.facts import REHEARSAL, RESTORE
 from stator_node.features.backups.jobs.jobs import AnyJob
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore.restores import Restores, plan_of, progress
@@ -224,15 +224,15 @@ def token_of(body: Members) -> str:
 def _running(job: AnyJob) -> Members:
     """Describe a running job. `Id` is what cancels it: an ARN, a table, or a pool's owner."""
     said = None
-    if POOL_RESTORE.includes(job):
-        name, identifier = "*", job.name
-    elif RESTORE.includes(job):
+    if RESTORE.includes(job):
         name = identifier = job.facts["told"]["TargetTableName"]
     elif REHEARSAL.includes(job):
         name = identifier = job.facts["source"]
         said = job.facts["said"]
-    else:  # An export, import or bulk put is named by its ARN.
+    elif job.name.startswith("arn:"):  # an export, import or bulk put
         name, identifier = job.name.split("/")[1], job.name
+    else:  # It is of many tables.
+        name, identifier = "*", job.name
     shown = {"Kind": job.kind, "Id": identifier, "TableName": name, "StartTime": job.started}
     message = "; ".join(filter(None, (job.failure, job.waits_for))) or said
     return shown | ({"Message": message} if message else {})
