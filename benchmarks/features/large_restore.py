@@ -193,10 +193,14 @@ def store_in(parent: Path) -> EncryptedObjects:
     return EncryptedObjects(settings)
 
 
-def archive(parent: Path, count: int, item_of: ItemOf) -> None:
+def archive(parent: Path, count: int, item_of: ItemOf, *, has_index: bool = False) -> None:
     """Archive a table `source` with so many items."""
     with started(parent, Case("", 1)) as server:
         create_table(server.port, SIGNER, "source")
+        if has_index:
+            adding = Adding(server, CASES["index"], "source")
+            while not adding.is_done():
+                time.sleep(LOOK_SECONDS)
         switch_on(server, "source")
         catch_up(server, "source")
         asyncio.run(until_restorable(Reader(store_in(parent))))
@@ -295,6 +299,10 @@ def restore(server: Server, case: Case, target: str) -> None:
     filling = Filling(server, case, target)
     while not filling.is_done():
         time.sleep(LOOK_SECONDS)
+    wait_until_counted(server)
+
+
+def wait_until_counted(server: Server) -> None:
     assert server.process is not None
     pid, quiet_from = server.process.pid, time.perf_counter()
     while time.perf_counter() < quiet_from + COUNT_SECONDS:
