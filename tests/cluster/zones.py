@@ -54,6 +54,14 @@ class Zones(Stator):
         self.data = folder / "data"
         self._frozen: set[int] = set()
 
+    def start_until(self, words: str | None) -> None:
+        """Start a cluster that may not become ready, and wait only until it says these words."""
+        self.is_ready = lambda: (words or "") in self.written
+        try:
+            self.start()
+        finally:
+            del self.is_ready
+
     # Asking.
 
     def ask(self, *words: str) -> Any:
@@ -255,7 +263,11 @@ class Zones(Stator):
     def end(self) -> None:
         """Kill the gateway, and wait until its storage processes have gone too."""
         self.thaw()
-        pids = [self.pid(zone) for zone in ZONES if self._has_lock(zone)]
+        locks = [*self.data.glob("node-*/LOCK"), *self.data.glob("sealed-*/node-*/LOCK")]
+        pids = []
+        for lock in locks:
+            with contextlib.suppress(OSError, ValueError):  # It is on its way, or not signed yet.
+                pids.append(int(lock.read_text()))
         self.kill()
         deadline = time.monotonic() + 10
         for pid in pids:

@@ -4,6 +4,7 @@ local.py, local_zones.py   control and gateway; the items are here, or in three 
 gateway.py                 gateway
 storage.py                 storage
 supervisor.py              control
+quorum_recovery/           what `local_zones.py` does when its nodes are sealed
 
 Every gateway role is served by `serving.py`, and a cluster's control role is made by `control.py`.
 Only this package decides between one process and a cluster (`roles/feature.py`).

@@ -12,6 +12,7 @@ import os
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from stator_node.engine.object_store.atomic_files import sync_file
 from stator_node.engine.transport.tls_files import TlsFiles
 
 FILE_NAME = "cluster.json"
@@ -38,8 +39,7 @@ class ClusterFile:
     supervisor: Place
     nodes: dict[str, Place] = field(default_factory=dict)
     tls: TlsFiles | None = None  # whoever speaks to them needs a certificate, too
-    excluded: list[str] = field(default_factory=list)  # the nodes that must not be started
-    aside: dict[str, Place] = field(default_factory=dict)  # further pods, by directory
+    aside: dict[str, Place] = field(default_factory=dict)  # pods of earlier pools that run too
 
     def addresses(self) -> list[tuple[str, int]]:
         """Return where the storage processes listen, also those of other incarnations."""
@@ -53,6 +53,8 @@ def write(control: Path, content: ClusterFile) -> None:
     with open(descriptor, "w", encoding="utf-8") as file:
         json.dump(asdict(content), file, indent=2, default=str)
         file.write("\n")
+        file.flush()
+        sync_file(file.fileno())
     temporary.replace(control / FILE_NAME)
 
 
@@ -66,7 +68,6 @@ def read(control: Path) -> ClusterFile:
             _place(members["supervisor"]),
             {str(zone): _place(place) for zone, place in members["nodes"].items()},
             _tls(members.get("tls")),
-            [str(node_id) for node_id in members.get("excluded", ())],
             {str(name): _place(place) for name, place in members.get("aside", {}).items()},
         )
     except FileNotFoundError:

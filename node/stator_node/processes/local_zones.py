@@ -3,6 +3,7 @@
     FOLDER/control/     the supervisor's copy of the control store; and cluster.json, by which
                         `stator cluster` finds it
     FOLDER/node-1/ …    one data directory for each zone's process
+    FOLDER/sealed-…/    those of an earlier pool, until a person lets them go (`quorum_recovery/`)
 
 It starts, prints its line and stops as `local.py` does.
 """
@@ -46,6 +47,7 @@ from stator_node.engine.system_partition.leadership import Leadership, NotYet
 from stator_node.engine.transport.compression import LinkCompression
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
+from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
 from stator_node.features.encryption.flags import keys_of
@@ -58,10 +60,12 @@ from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, 
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.gateway import cluster_router
-from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
+from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of, folders_of
+from stator_node.processes.quorum_recovery import sealed_nodes
 from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.roles import reopening
 from stator_node.roles.control import ClusterData, FormatLevel
+from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import LocalSettings
 from stator_node.telemetry.settings import TelemetrySettings
@@ -93,6 +97,7 @@ async def _serve(settings: LocalSettings, lasting: reopening.Lasting) -> int:
     )
     make_private(settings.folder)
     with folder:
+        await sealed_nodes.finish_moves(settings)
         try:
             encryption, settings = features.encryption.open_local(folder, settings)
             below = ControlStore(folder.database_path, forgetful=encryption.forgetful)
@@ -135,49 +140,30 @@ class ClusterFileWriter:
 
     def __init__(self, folder: DataFolder, hello: Hello, tls: TlsFiles | None) -> None:
         self._control = folder.path
-        self._hello = hello
-        self._port = 0  # until the supervisor leads
-        self._tls = tls
-        try:
-            content = cluster_file.read(self._control)
-            self.before = content.nodes
-            hello.excluded.add(content.excluded)
-        except ClusterFileRefused:
-            self.before = {}  # A new cluster. All that the file would say can be learned again.
-        self._nodes = dict(self.before)
-        hello.excluded.listen(lambda _: self._update())
+        self.content = ClusterFile(hello.cluster_id, Place(hello.sender_id, HOST, 0), tls=tls)
+        # A new cluster has no file. All that it would say can be learned again.
+        with contextlib.suppress(ClusterFileRefused):
+            self.content.nodes = cluster_file.read(self._control).nodes
 
     async def serve(self, server: FrameServer) -> None:
         """Listen, and say where. Raises CannotStart."""
         try:
             await server.start(HOST, 0)
-            self._port = server.port
-            self._write()
+            self.content.supervisor = replace(self.content.supervisor, port=server.port)
+            cluster_file.write(self._control, self.content)
         except OSError as error:
             raise CannotStart(f"the supervisor has no port of its own: {error}") from error
 
-    def note(self, zone: str, place: Place) -> None:
-        """Record that this is the pod of a zone."""
-        self._nodes[zone] = place
-        self._update()  # Also while nobody leads: `stator recover` finds the nodes by this file.
-
-    def _update(self) -> None:
+    def update(self) -> None:
+        """Store `content`, also while nobody leads: commands find the nodes by this file."""
         try:
-            self._write()
+            cluster_file.write(self._control, self.content)
         except OSError as error:
             logger.warning("%s could not be written: %s", cluster_file.FILE_NAME, error)
 
-    def _write(self) -> None:
-        hello = self._hello
-        place = Place(hello.sender_id, HOST, self._port)
-        cluster_file.write(
-            self._control,
-            ClusterFile(hello.cluster_id, place, self._nodes, self._tls, [*hello.excluded]),
-        )
-
 
 def _node_folders(settings: LocalSettings) -> list[Path]:
-    return [folder_of(settings.folder, number) for number in range(1, settings.zones + 1)]
+    return [*folders_of(settings.folder, settings.zones).values()]
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
@@ -185,7 +171,7 @@ def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
 
     Raises CannotStart.
     """
-    folders = _node_folders(settings)
+    folders = [*_node_folders(settings), *sealed_nodes.folders(settings)]
     with cannot_start(FolderRefused):
         found = {each.cluster_id for folder in folders if (each := node_identity.read(folder))}
     if len(found) > 1:
@@ -258,44 +244,72 @@ class _Zones:
         links.compression = LinkCompression() if settings.link_compression else None
         self._view = ClusterView(links, clock, GATEWAY_ZONE)
         self._record, self._lost = ClusterFileWriter(folder, hello, tls), LostNodes()
+        options = node_flags(settings, features)
         self._processes = NodeProcesses(
-            settings.folder,
-            settings.zones,
+            folders_of(settings.folder, settings.zones),
             cluster_id,
-            self._record.before,
+            self._record.content.nodes,
             self._joined,
             self._lost,
             tls=tls,
-            options=node_flags(settings, features),
+            options=options,
         )
-        self._processes.excluded = hello.excluded
+        self._sealed = sealed_nodes.SealedNodes(
+            settings, features, self._view, self._record.content, self._record.update, options
+        )
         self._processes.on_note = self._view.notes.take
-        self._lasting, self._stopped = lasting, lasting.stopped
-        self._node_ids: dict[str, str] = {}  # by zone
+        self._lasting = lasting
+        self._stopped = asyncio.Event()  # by a signal, or for other directories
+        self._started: dict[str, tuple[str, Address]] = {}  # by zone: a node's id and address
+        self._is_linking = False
 
     async def run(self, store: DiskStore) -> int:
-        """Run until told to stop, and return the exit code."""
-        process.stop_on_signals(self._stopped)
-        following, code = self._clock.follow(self._view, self._view.problems), 0
+        """Run until told to stop or to open again, and return the exit code."""
+        process.stop_on_signals(self._lasting.stopped)
+        view, code = self._view, 0
+        background = [self._clock.follow(view, view.problems), periodic.start(self._stop_when_due)]
+        background += [periodic.start(self._supervise, feature) for feature in self._features.all]
         try:
             pool_key = PoolKey(self._settings.pool_key)
-            await process.unless(self._stopped, self._processes.start())
-            while not (self._stopped.is_set() or code):
-                if leadership := await process.unless(self._stopped, self._lead(store, pool_key)):
-                    code = await self._serve_clients(leadership)
-                    if self._lasting.next is not None:
-                        break
+            await process.unless(self._stopped, self._start_nodes())
+            if leadership := await process.unless(self._stopped, self._lead(store, pool_key)):
+                code = await self._serve_clients(leadership)
         finally:
-            following.cancel()
-            await self._processes.stop()
-            self._view.links.close()
+            for task in background:
+                task.cancel()
+            await asyncio.gather(self._processes.stop(), self._sealed.stop())
+            view.links.close()
         store.flush()
+        if self._stopped.is_set() and self._lasting.next is None:
+            self._lasting.next = self._settings  # After a signal, no opening follows.
         return code
 
+    async def _supervise(self, feature: Feature) -> None:
+        await process.unless(self._stopped, feature.supervise(self._view, self._settings))
+
+    async def _stop_when_due(self) -> None:
+        await process.first_of(self._lasting.stopped.wait(), self._sealed.run_until_a_move())
+        self._stopped.set()
+
+    async def _start_nodes(self) -> None:
+        """Link them only once all have started: one may be of an earlier incarnation."""
+        await self._processes.start()
+        links = self._view.links
+        seeds = [(address.host, address.port) for _, address in self._started.values()]
+        greeting = Seeds(
+            seeds, links.hello, self._view.met, links.is_up, lambda: links.tls, takes_latest=True
+        )
+        await greeting.look()
+        self._is_linking = True
+        for zone, (node_id, address) in self._started.items():
+            self._view.join(node_id, zone, address)
+
     def _joined(self, node_id: str, zone: str, address: Address) -> None:
-        self._node_ids[zone] = node_id
-        self._view.join(node_id, zone, address)
-        self._record.note(zone, Place(node_id, address.host, address.port))
+        self._started[zone] = node_id, address
+        if self._is_linking:
+            self._view.join(node_id, zone, address)
+        self._record.content.nodes[zone] = Place(node_id, address.host, address.port)
+        self._record.update()
 
     async def _lead(self, store: DiskStore, pool_key: PoolKey) -> Leadership:
         """Take the lead and wait for the nodes' reports, without which no table is known."""
@@ -311,7 +325,7 @@ class _Zones:
         context = Surroundings(
             is_alone=True,
             prepare=prepare,
-            has_started=lambda node_id: node_id in self._node_ids.values(),
+            has_started=lambda node_id: node_id in dict(self._started.values()),
         )
         election = Election(store, calls, pool_key, context)
         leadership, begun = await election.lead(), clock.monotonic()
@@ -321,6 +335,7 @@ class _Zones:
 
     async def _give_birth(self, store: DiskStore) -> None:
         """Give the birth once all three nodes are known to be empty. Raises NotYet, CannotStart."""
+        self._sealed.check_birth()
         try:
             birth = giving_birth.new_birth(self._view, unanswered=0)
             if supervisor_record.read(store) is not None:
@@ -333,7 +348,7 @@ class _Zones:
             raise NotYet(str(why)) from None
 
     async def _serve_clients(self, leadership: Leadership) -> int:
-        """Run the control and gateway roles until the stop or a recovery. Returns the exit code."""
+        """Run the control and gateway roles until the stop. Returns the exit code."""
         settings, features, view = self._settings, self._features, self._view
         clock, ended = self._table_clock, asyncio.Event()
         control = cluster_control(
@@ -358,18 +373,17 @@ class _Zones:
         asked = waiting(control.operations), waiting(control.internal)
         role.link_compression = view.links.compression
         gateway = gateway_beside(settings, role, *asked, self._clock)
+        gateway.ready.append(self._sealed.until_succeeded)
         try:
-            ports = await serve_locally(
+            self._settings = await serve_locally(
                 settings, features, role, gateway, router, ended, self._lasting, view=view
             )
             is_replaced = leadership.ended.is_set()
         finally:
             await leadership.stop()
-        if is_replaced and not view.links.hello.excluded:
+        if is_replaced and not self._stopped.is_set():
             logger.critical("this process no longer leads its storage nodes, and ends")
             return 1
-        # A quorum recovery deposes the supervisor. Both roles then start again on the same ports.
-        self._settings = replace(settings, port=ports[0], grpc_port=ports[1], steps=())
         return 0
 
     async def _end_with(self, leadership: Leadership, ended: asyncio.Event) -> None:

@@ -15,7 +15,7 @@ import logging
 import re
 import signal
 import sys
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -45,6 +45,11 @@ def folder_of(folder: Path, number: int) -> Path:
     return folder / f"node-{number}"
 
 
+def folders_of(folder: Path, zones: int) -> dict[str, Path]:
+    """Return the data directory of each zone."""
+    return {f"zone-{number}": folder_of(folder, number) for number in range(1, zones + 1)}
+
+
 @dataclass(slots=True)
 class NodeProcess:
     """One zone's process."""
@@ -61,8 +66,7 @@ class NodeProcesses:
 
     def __init__(
         self,
-        folder: Path,
-        zones: int,
+        folders: Mapping[str, Path],
         cluster_id: str,
         before: Mapping[str, Place],
         joined: Callable[[str, str, Address], None],
@@ -71,7 +75,7 @@ class NodeProcesses:
         tls: TlsFiles | None = None,
         options: Sequence[str] = (),
     ) -> None:
-        """`before` says who the pod of each zone was at the last start.
+        """`folders` has each zone's directory, and `before` who its pod was at the last start.
 
         `joined(node_id, zone, address)` and `lost(node_id)`: its directory was emptied. A process
         that has not ended `stop_seconds` after it was asked to is killed. `options` are further
@@ -79,7 +83,6 @@ class NodeProcesses:
         """
         self.on_note: Callable[[Note], None] = lambda _: None  # why a process has ended
         self.may_replace: Callable[[str], bool] = lambda _: False  # by node id
-        self.excluded: Container[str] = ()  # the nodes that a quorum recovery has excluded
         self._cluster_id = cluster_id
         self._joined = joined
         self._lost = lost
@@ -87,26 +90,28 @@ class NodeProcesses:
         self._stop_seconds = stop_seconds
         self._tls = tls
         self._options = options
-        self.processes = [
-            NodeProcess(f"zone-{number}", folder_of(folder, number))
-            for number in range(1, zones + 1)
-        ]
+        self.processes = [NodeProcess(zone, folder) for zone, folder in folders.items()]
         for each in self.processes:
             if each.zone in before:
                 each.node_id, each.port = before[each.zone].name, before[each.zone].port
         self._tasks: list[asyncio.Task[None]] = []
 
-    async def start(self) -> None:
-        """Start every process; returns when each has said that it is ready once.
-
-        One that cannot start, though it could before, must not keep the others from serving.
-        """
+    def launch(self) -> list[asyncio.Future[None]]:
+        """Start every process. Each future is done when its process has been ready once."""
         loop = asyncio.get_running_loop()
         ready = [loop.create_future() for _ in self.processes]
         self._tasks = [
             periodic.start(self._keep, process, first)
             for process, first in zip(self.processes, ready, strict=True)
         ]
+        return ready
+
+    async def start(self) -> None:
+        """Start every process; returns when each has said that it is ready once.
+
+        One that cannot start, though it could before, must not keep the others from serving.
+        """
+        ready = self.launch()
         while True:
             await asyncio.wait(ready, timeout=START_SECONDS)
             late = [
@@ -147,8 +152,6 @@ class NodeProcesses:
             await each.process.wait()
         pauses = doubling_pauses(RESTART_SECONDS_MIN, RESTART_SECONDS_MAX)
         while not self._stopping:
-            if (node_id := damaged_files.node_id_in(each.folder)) and node_id in self.excluded:
-                self._set_aside(each, "excluded", node_id)
             process = each.process = await asyncio.create_subprocess_exec(
                 *self._words(each),
                 stdin=asyncio.subprocess.PIPE,
@@ -189,14 +192,11 @@ class NodeProcesses:
             return
         if damaged_files.node_id_in(each.folder) != node_id:
             return  # Somebody has replaced it meanwhile, or it is not the node that was judged.
-        self._set_aside(each, "damaged", node_id)
-
-    def _set_aside(self, each: NodeProcess, why: str, node_id: str) -> None:
-        aside = each.folder.with_name(f"{why}-{each.folder.name}-{node_id[:8]}")
+        aside = each.folder.with_name(f"damaged-{each.folder.name}-{node_id[:8]}")
         try:
             each.folder.rename(aside)
         except OSError as error:
-            logger.error("the %s directory of %s cannot be set aside: %s", why, each.zone, error)
+            logger.error("the damaged directory of %s cannot be set aside: %s", each.zone, error)
         else:
             logger.warning(
                 "%s is rebuilt from its peers; delete %s when that is done", each.zone, aside

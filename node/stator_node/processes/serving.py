@@ -119,10 +119,11 @@ async def serve_locally(
     lasting: Lasting,
     unsynced: ItemStore | None = None,
     view: ClusterView | None = None,
-) -> tuple[int, int]:
-    """Run both roles of `stator local`, and return their HTTP and gRPC ports. Raises CannotStart.
+) -> LocalSettings:
+    """Run both roles of `stator local`. Raises CannotStart.
 
-    It also returns for `reopening.py`, and has then set `lasting.next`.
+    Returns the settings that would go on where it has stopped, on the same ports.
+    It also returns for a new key, and has then set `lasting.next` (`reopening.py`).
     `unsynced` is the store, if writes do not wait for it. `view` has the nodes of `--zones 3`.
     """
     health = process.new_health(settings.telemetry, control.problems)
@@ -135,9 +136,9 @@ async def serve_locally(
         if isinstance(control.clock, MovableClock):
             control.clock.follow(lasting.clock_ahead_seconds)
         await control.start()
-        if lasting.next is not None:
+        sockets, lasting.sockets = lasting.sockets, None
+        if sockets is not None:
             await until_encrypted(control.life.keys)
-        sockets, lasting.sockets, lasting.next = lasting.sockets, None, None
         scraped = await _metrics_server(settings, health)
         stack.push_async_callback(scraped.stop)
         health.serves(None, lambda: chain(gateway.families(), control.families()))
@@ -146,14 +147,22 @@ async def serve_locally(
         paths = extra_endpoints(control.clock) | jar.endpoints()
         gateway.operations |= jar.operations()
         async with serving(gateway, features, router, paths, sockets, control.clock) as servers:
-            ports = servers.http.port, servers.grpc_port
+            again = replace(
+                settings,
+                port=servers.http.port,
+                grpc_port=servers.grpc_port,
+                metrics_port=None if settings.metrics_port is None else scraped.port,
+            )
             if view is None:  # With storage processes, the caller has had to do this earlier.
                 process.stop_on_signals(stopped)
-            if settings.steps:
+            for ready in gateway.ready:
+                await process.first_of(ready(), stopped.wait())
+            if settings.steps and not stopped.is_set():
                 client = OwnClient(gateway.front, control.caller, unsynced)
                 await process.unless(stopped, run_steps(settings.steps, client))
-                if stopped.is_set():
-                    return ports  # It has never been ready.
+            if stopped.is_set():
+                return again  # It has never been ready.
+            again = replace(again, steps=())
             has_made_key = features.encryption.has_made_key
             if not has_made_key.is_set():
                 if (functions := features.triggers.local) is not None:
@@ -165,16 +174,10 @@ async def serve_locally(
                 await process.first_of(stopped.wait(), has_made_key.wait())
             if has_made_key.is_set():
                 lasting.sockets = await servers.http.hand_over(DRAIN_SECONDS)
-                lasting.next = replace(
-                    settings,
-                    port=ports[0],
-                    grpc_port=ports[1],
-                    metrics_port=None if settings.metrics_port is None else scraped.port,
-                    steps=(),
-                )
+                lasting.next = again
     if isinstance(control.clock, MovableClock):
         lasting.clock_ahead_seconds = control.clock.ahead_seconds
-    return ports
+    return again
 
 
 def _say_ready(settings: LocalSettings, servers: ClientServers, lasting: Lasting) -> None:

@@ -1,8 +1,10 @@
-"""Opens the directory of `stator local` again, once a table has asked for encryption.
+"""Opens the directory of `stator local` again, on the same ports.
 
-A store is plain or encrypting for as long as it is open. So the roles and the storage processes
-stop as at a signal, and start as with `--encryption-key`. Requests under way are answered first.
-The HTTP port and its connections stay open, so that further requests wait and do not fail.
+The roles and the storage processes stop as at a signal. Requests under way are answered first.
+
+A store is plain or encrypting for as long as it is open. So once a table has asked for encryption,
+they start as with `--encryption-key`. The HTTP port and its connections then stay open, so that
+further requests wait and do not fail. `--zones 3` also opens again on other nodes' directories.
 """
 
 from __future__ import annotations
@@ -38,11 +40,12 @@ async def serve(
     lasting = Lasting()
     try:
         code = await once(settings, lasting)
-        if code == 0 and lasting.next is not None and not lasting.stopped.is_set():
-            logger.info("%s is opened again, with its new key", settings.folder)
+        while code == 0 and lasting.next is not None and not lasting.stopped.is_set():
+            settings, lasting.next = lasting.next, None
+            logger.info("%s is opened again", settings.folder)
             gc.unfreeze()
             gc.collect()  # RocksDB keeps its lock while a cursor lives.
-            code = await once(lasting.next, lasting)
+            code = await once(settings, lasting)
         return code
     finally:
         lasting.stopped.set()

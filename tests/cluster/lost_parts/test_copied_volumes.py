@@ -1,6 +1,5 @@
 """The directories of a running pool are copied, and put back when archive and Region are ahead."""
 
-import re
 import secrets
 import shutil
 import time
@@ -9,11 +8,11 @@ from contextlib import ExitStack
 import pytest
 
 from cluster.archived import Archived
-from cluster.features.test_regions import EU, US, Endpoint, link
+from cluster.features.test_regions import EU, NOTES, US, Endpoint, link
+from cluster.recoveries import Recover
+from cluster.zoned_pool import until
 from cluster.zones import TABLE, ZONES, Zones
 from stator_core.times import time_text
-from stator_node.cli import commands
-from support.blackbox import wait_for
 from support.linked_regions import regions_flag
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(400)]
@@ -47,20 +46,20 @@ def put_back(zones):
         (zones.folder / zone).rename(zones.node_folder(zone))
 
 
-def start_and_recover(zones, capsys):
-    zones.is_ready = lambda: zones.written.count("VolumeRewound: ") == 2
-    zones.start()
-    del zones.is_ready
-    command = ["recover", f"--folder={zones.data}"]
-    assert commands.run(command) == 1
-    plan = "".join(capsys.readouterr())
-    assert "different moments" in plan and "restore the pool from the archive" in plan, plan
-    assert commands.run([*command, *re.search(r"--confirm \w+", plan)[0].split()]) == 0
-    wait_for(lambda: zones.is_ready() or None, "the ready line")
+def start_and_recover(zones):
+    """Return the name of the global table's copy."""
+    zones.start_until("VolumeRewound: ")
+    until(lambda: zones.written.count("VolumeRewound: ") == 2, "both older volumes")
+    recover = Recover(f"--folder={zones.data}")
+    warnings = " ".join(recover.plan()["Warnings"])
+    assert "put back from copies" in warnings and "restore the pool from the archive" in warnings
+    status = recover.finish()
+    until(zones.is_ready, "the ready line")
+    return f"Notes-recovered-{status['PlanId']}"
 
 
 @pytest.mark.parametrize("moments", ["three moments", "one moment"])
-def test_the_newest_copy_serves_and_later_writes_can_be_had_back(pools, capsys, moments):
+def test_the_newest_copy_serves_and_later_writes_can_be_had_back(pools, moments):
     zones, (us, eu) = pools[0], map(Endpoint, pools)
     table = Archived(zones, None)
     table.make_table()
@@ -85,7 +84,10 @@ def test_the_newest_copy_serves_and_later_writes_can_be_had_back(pools, capsys, 
     if moments == "one moment":
         zones.start()
     else:
-        start_and_recover(zones, capsys)
+        assert start_and_recover(zones) in table.tables()
+        refill = NOTES | {"ReplicaUpdates": [{"Create": {"RegionName": US}}]}
+        until(lambda: not eu.call("UpdateTable", refill).error, "the refill")
+        until(lambda: not us.call("Scan", NOTES).error, "the new replica")
 
     zones.wait_until_whole()
     assert table.scan() == copied

@@ -1,16 +1,15 @@
 """One node misses 3,600 writes, the second is lost, and the third has a damaged file or item."""
 
 import random
-import re
 import shutil
 import time
 
 import pytest
 
+from cluster.recoveries import Recover, kept_running, spare_nodes
 from cluster.separate import ZONES
 from cluster.subjects import create
 from cluster.zoned_pool import ADMINISTRATOR, ZonedPool, key_file, until
-from stator_node.cli import commands
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from support.storage.damaged_files import flip
 
@@ -51,13 +50,7 @@ def spoil_items(folder):
         pytest.param(spoil_items, 800, True, id="encrypted, by files", marks=pytest.mark.thorough),
     ],
 )
-def test_the_outdated_replica_stays_whole(
-    damage, size, is_encrypted, tmp_path, capsys, monkeypatch
-):
-    def recover(*words):
-        commands.run(["recover", f"--endpoint-url={pool.gateways[ZONES[0]].url}", *words])
-        return "".join(capsys.readouterr())
-
+def test_the_outdated_replica_stays_whole(damage, size, is_encrypted, tmp_path, monkeypatch):
     def put(numbers):
         for each in numbers:
             wanted = {"TableName": "Music", "Item": item(each, size)}
@@ -66,9 +59,10 @@ def test_the_outdated_replica_stays_whole(
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", ADMINISTRATOR[0])
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", ADMINISTRATOR[1])
     with ZonedPool(tmp_path, ZONES[:1], ZONES[:1]) as pool:
+        spares = spare_nodes(pool)
         if is_encrypted:
             pool.give("node supervisor", f"--encryption-key={key_file(tmp_path / 'key')}")
-        pool.start()
+        pool.start([pod for pod in pool.pods if pod not in spares])
         damaged, lost, outdated = pool.nodes.values()
         create(pool.api, "Music")
         put(range(HELD))
@@ -86,7 +80,13 @@ def test_the_outdated_replica_stays_whole(
         time.sleep(12)  # in which the leader tries several snapshots
 
         damaged.kill()
-        recover("--confirm", until(lambda: re.search(r"--confirm (\w+)", recover()), "a plan")[1])
+        gateway = pool.gateways[ZONES[0]]
+        recover = Recover(f"--endpoint-url={gateway.url}")
+        with kept_running(pool.supervisors[ZONES[0]], gateway):
+            plan_id = recover.confirm()
+            pool.start(spares)
+            recover(f"--confirm={plan_id}")
+            gateway.wait_until_ready()
         found = pool.api("Scan", TableName="Music", ConsistentRead=True)["Items"]
         assert sorted(found, key=lambda it: int(it["pk"]["S"])) == [
             item(number, size) for number in range(HELD)

@@ -1,6 +1,5 @@
 """Two nodes and the supervisor lose their directories. The third keeps its items."""
 
-import re
 import shutil
 from urllib.error import HTTPError
 from urllib.request import urlopen
@@ -8,7 +7,8 @@ from urllib.request import urlopen
 import pytest
 
 from cluster import separate
-from stator_node.cli import commands
+from cluster.recoveries import PodsWithSpares, Recover, stator
+from cluster.zoned_pool import together
 from support.blackbox import surely, wait_for
 
 ITEMS = 40
@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.timeout(300)]
 @pytest.fixture
 def pods(tmp_path):
     """Nothing runs, and only the survivor's directory is left."""
-    made = separate.Pods(tmp_path)
+    made = PodsWithSpares(tmp_path)
     try:
         for zone in separate.ZONES:
             made.start_node(zone)
@@ -33,49 +33,62 @@ def pods(tmp_path):
         wait_for(lambda: made.is_whole() or None, "every replica has every item")
         made.end()
         for name in (*LOST, "steering"):
-            shutil.rmtree(tmp_path / name)
+            (tmp_path / name).rename(tmp_path / f"lost-{name}")
         yield made
     finally:
         made.end()
 
 
-@pytest.fixture
-def stator(capsys):
-    def run(*words):
-        return commands.run(list(words)), "".join(capsys.readouterr())
-
-    return run
-
-
-def init(pods, stator):
-    return stator("cluster", "init", f"--cluster-id={separate.CLUSTER_ID}", pods.node_seeds)
+def init(pods, code=0):
+    flags = f"--cluster-id={separate.CLUSTER_ID}", pods.node_seeds
+    return stator("cluster", "init", *flags, code=code)
 
 
 def wait_until_it_says(process, words):
     wait_for(lambda: words in process.written or None, words, 60)
 
 
-def recover_and_count(pods, stator):
-    gateway = pods.start_gateway(awaited="/started")
-    recover = "recover", f"--endpoint-url={gateway.url}"
-    plan = wait_for(lambda: re.search(r"--confirm (\w+)", stator(*recover)[1]), "a plan", 60)
-    stator(*recover, "--confirm", plan[1])
-    wait_until_it_says(pods.supervisor, LEADS)
+def count(gateway):
     return surely(separate.client_of(gateway).scan, TableName="Music", ConsistentRead=True)["Count"]
 
 
-def test_no_pool_is_born_beside_a_survivor_that_starts_first(pods, stator):
+def recover_and_count(pods):
+    gateway = pods.start_gateway(awaited="/started")
+    pods.recover(Recover(f"--endpoint-url={gateway.url}"), gateway)
+    return count(gateway)
+
+
+def test_a_lone_node_is_recovered_without_gateway_and_store_and_lost_nodes_stay_out(pods, tmp_path):
+    pods.start_node(SURVIVOR, awaited="/started")
+    pods.start_supervisor(awaited="/started")
+    recover = Recover(*pods.without_gateway)
+
+    status = pods.recover(recover)
+
+    gateway = pods.start_gateway()
+    surely(separate.put, separate.client_of(gateway), "after")
+    for zone in LOST:  # Together they are a majority of the old pool.
+        (tmp_path / f"lost-{zone}").rename(tmp_path / zone)
+    for node in together(lambda zone: pods.start_node(zone, awaited="/started"), LOST):
+        wait_until_it_says(node, "VolumeSealed")
+    assert count(gateway) == count(pods.start_gateway()) == ITEMS + 1
+    recover(f"--accept={status['PlanId']}")
+    for zone in separate.ZONES:
+        pods.nodes[zone].kill()
+    assert count(gateway) == ITEMS + 1
+    wait_for(lambda: pods.is_whole() or None, "three copies")
+
+
+def test_no_pool_is_born_beside_a_survivor_that_starts_first(pods):
     for zone in (SURVIVOR, *LOST):
         pods.start_node(zone, awaited="/started")
     pods.start_supervisor(awaited="/started")
 
-    code, said = init(pods, stator)
-
-    assert code == 1 and "run `stator recover`" in said
-    assert recover_and_count(pods, stator) == ITEMS
+    assert "run `stator recover`" in init(pods, code=1)
+    assert recover_and_count(pods) == ITEMS
 
 
-def test_three_empty_nodes_wait_for_a_survivor_that_starts_last(pods, stator, tmp_path):
+def test_three_empty_nodes_wait_for_a_survivor_that_starts_last(pods, tmp_path):
     (tmp_path / SURVIVOR).rename(tmp_path / "aside")
     for zone in separate.ZONES:
         pods.start_node(zone)
@@ -88,14 +101,14 @@ def test_three_empty_nodes_wait_for_a_survivor_that_starts_last(pods, stator, tm
     pods.start_node(SURVIVOR, awaited="/started")
 
     assert LEADS not in supervisor.written
-    assert recover_and_count(pods, stator) == ITEMS
+    assert recover_and_count(pods) == ITEMS
 
 
-def test_a_pool_that_was_born_meanwhile_leaves_the_survivor_alone(pods, stator, tmp_path):
+def test_a_pool_that_was_born_meanwhile_leaves_the_survivor_alone(pods, tmp_path):
     (tmp_path / SURVIVOR).rename(tmp_path / "aside")
     for zone in separate.ZONES:
         pods.start_node(zone)
-    assert init(pods, stator)[0] == 0
+    init(pods)
     supervisor = pods.start_supervisor()
     client = separate.client_of(pods.start_gateway())
     separate.create_music(client)  # It has the identifiers of the survivor's table.
@@ -121,10 +134,10 @@ def test_a_pool_that_was_born_meanwhile_leaves_the_survivor_alone(pods, stator, 
     for zone in separate.ZONES:
         pods.start_node(zone, awaited="/started")
     pods.start_supervisor(awaited="/started")  # Its directory is a copy of the other pool's.
-    assert recover_and_count(pods, stator) == ITEMS
+    assert recover_and_count(pods) == ITEMS
 
 
-def test_a_running_gateway_and_supervisor_end_when_a_later_pool_is_born(pods, stator, tmp_path):
+def test_a_running_gateway_and_supervisor_end_when_a_later_pool_is_born(pods, tmp_path):
     survivor = pods.start_node(SURVIVOR, awaited="/started")
     running = pods.start_supervisor(awaited="/started"), pods.start_gateway(awaited="/started")
     wait_until_it_says(running[0], "the system partition has no leader")
@@ -133,7 +146,7 @@ def test_a_running_gateway_and_supervisor_end_when_a_later_pool_is_born(pods, st
     for zone in separate.ZONES:
         pods.start_node(zone)
 
-    assert init(pods, stator)[0] == 0
+    init(pods)
 
     for process in running:
         wait_until_it_says(process, "a pool of a later incarnation answers")

@@ -2,13 +2,12 @@
 
 import json
 import os
-import re
 import time
 
 import pytest
 
 from cluster import separate
-from stator_node.cli import commands
+from cluster.recoveries import PodsWithSpares, Recover, stator
 from support.blackbox import free_port, surely, wait_for, wait_until_active
 from support.table_bodies import create_body
 
@@ -18,10 +17,9 @@ pytestmark = [pytest.mark.long, pytest.mark.thorough, pytest.mark.timeout(300)]
 SURVIVOR, SYSTEM, ITEMS = "zone-3", "stator:system", 100
 
 
-class FiveNodes(separate.Pods):
-    def __init__(self, folder, capsys):
+class FiveNodes(PodsWithSpares):
+    def __init__(self, folder):
         super().__init__(folder)
-        self._capsys = capsys
         (folder / "keys").write_text("ab" * 32)
         self.archive = f"--archive=file://{folder / 'archive'}", f"--archive-keys={folder / 'keys'}"
         self.ports |= {name: free_port() for name in ("zone-1-b", "zone-2-b")}
@@ -38,14 +36,9 @@ class FiveNodes(separate.Pods):
         options += (*self.archive, "--ttl-round-seconds=1")
         return super().start_node(zone, *options, awaited="/started")
 
-    def stator(self, *words):
-        self._capsys.readouterr()
-        commands.run(list(words))
-        return "".join(self._capsys.readouterr())
-
     def holders(self, table):
         folder = f"--folder={self._folder / 'steering'}"
-        status = json.loads(self.stator("cluster", "status", folder, "--output=json"))
+        status = json.loads(stator("cluster", "status", folder, "--output=json"))
         (partition,) = (
             it for it in (status["system"], *status["partitions"]) if it["table"] == table
         )
@@ -53,14 +46,12 @@ class FiveNodes(separate.Pods):
         id_of = lambda name: json.loads((self._folder / name / "NODE").read_text())["node_id"]
         return {name for name in self.ports if id_of(name) in ids}
 
-    def lose_and_recover(self, names):
-        """Return what the command has printed."""
+    def lose(self, names):
+        """End these nodes, and start the survivor. Returns the command."""
         for name in names:
             self.nodes[name].kill()
         self.start_node(SURVIVOR)
-        words = "recover", f"--endpoint-url={self.gateway.url}"
-        plan = wait_for(lambda: re.search(r"--confirm (\w+)", self.stator(*words)), "a plan", 60)
-        return self.stator(*words, "--confirm", plan[1])
+        return Recover(f"--endpoint-url={self.gateway.url}")
 
     def fill(self, **attributes):
         for number in range(ITEMS):
@@ -72,8 +63,8 @@ class FiveNodes(separate.Pods):
 
 
 @pytest.fixture
-def pool(tmp_path, capsys):
-    pool = FiveNodes(tmp_path, capsys)
+def pool(tmp_path):
+    pool = FiveNodes(tmp_path)
     try:
         pool.start()
         yield pool
@@ -105,17 +96,14 @@ def test_a_restore_that_had_ended_does_not_delete_its_table(pool, tmp_path):
     lost = pool.holders(SYSTEM)
     assert pool.holders("Copy") != lost
 
-    printed = pool.lose_and_recover(lost)
+    status = pool.recover(pool.lose(lost), pool.gateway)
 
-    assert f"{SYSTEM}: since" in printed and "Copy: since" not in printed
+    assert status["Scope"] == "POOL"
     time.sleep(5)
     shown = surely(client.describe_table, TableName="Copy")["Table"]
     assert (shown["TableStatus"], shown["DeletionProtectionEnabled"]) == ("ACTIVE", True)
     assert pool.count("Copy") == ITEMS + 1
-    # The survivor has missed the backup's deletion, and missing objects are no evidence of one.
-    (listed,) = surely(client.list_backups)["BackupSummaries"]
-    assert listed["BackupStatus"] == "CREATING"
-    surely(client.delete_backup, **backup)
+    # The survivor has missed the backup's deletion, but the list comes from the archive.
     assert surely(client.list_backups)["BackupSummaries"] == []
 
 
@@ -133,10 +121,14 @@ def test_a_survivor_expires_nothing_by_a_time_to_live_that_was_switched_off(pool
     lost = pool.holders("Music")
     pool.supervisor.kill()
 
-    assert "No supervisor leads yet" in pool.lose_and_recover(lost)
+    recover = pool.lose(lost)
+
+    confirmation = f"--confirm={recover.confirm()}"
 
     time.sleep(max(0, due - time.time()) + 4)
-    assert pool.count("Music") == ITEMS
+    waiting = recover.ask(confirmation)
+    assert waiting["Scope"] == "TABLES" and "no supervisor" in waiting["Message"]
     pool.start_supervisor(*pool.archive)
+    recover(confirmation)
     time.sleep(4)
     assert pool.count("Music") == ITEMS

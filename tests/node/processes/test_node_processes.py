@@ -13,7 +13,7 @@ import pytest
 
 from stator_node.engine.transport.links import Address
 from stator_node.processes.cluster_file import Place
-from stator_node.processes.node_processes import HOST, NodeProcesses
+from stator_node.processes.node_processes import HOST, NodeProcesses, folders_of
 
 pytestmark = pytest.mark.long
 
@@ -28,8 +28,7 @@ class Machine:
         self.joined: list[tuple[str, str, Address]] = []
         self.lost: list[str] = []
         self.processes = NodeProcesses(
-            folder,
-            3,
+            folders_of(folder, 3),
             "cluster-of-the-test",
             before or {},
             lambda node_id, zone, address: self.joined.append((node_id, zone, address)),

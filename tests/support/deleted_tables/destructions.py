@@ -148,7 +148,7 @@ GUARDED = {
     ),
     "key or file": Guarded(
         r"(\w*\.)?(unlink|rmtree)|(os|\w*files)\.remove",
-        ("encryption/key_sets remove",),
+        ("encryption/key_sets remove", "quorum_recovery/directories _remove"),
         (
             *("key_files remove sweep", "key_sources/local_files _move"),
             # Temporary files, and those that can be made again.

@@ -43,11 +43,12 @@ async def run(view: ClusterView, pool: Pool) -> None:
 
 
 def _may_be_sealed(view: ClusterView) -> bool:
-    """A rewound node gives no report, and a cancelled incarnation's supervisor gets none."""
+    """A rewound node gives no report, and a supervisor of new nodes gets none of the old ones."""
     leaders = view.leaders_of(SYSTEM_IDENTIFIER)
     if any(leader.descriptor.partition_id == SYSTEM_PARTITION for leader in leaders):
         return False
-    if view.links.hello.incarnation.is_provisional:
+    incarnation = view.links.hello.incarnation
+    if incarnation.is_provisional or not incarnation.name:
         return True
     fresh = {node.node_id: node for node in view.fresh()}
     is_mute = any(map(view.links.is_up, view.nodes.keys() - fresh.keys()))
