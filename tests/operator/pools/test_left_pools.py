@@ -90,6 +90,16 @@ def test_only_unprotected_dead_letters_go_with_the_pool(name, is_protected, stay
     after_deletion(scene, kept_seconds=0)
 
 
+def test_the_claims_of_an_earlier_generation_keep_the_pool():
+    async def scene(kept):
+        await kept.until(lambda: not kept.cluster.catalog.deleted)
+        (claim,) = kept.server.of("PersistentVolumeClaim")
+        claim["metadata"]["annotations"][naming.SUCCESSOR_ANNOTATION] = "1 a1"
+        assert await pool_stays(kept)
+
+    after_deletion(scene, kept_seconds=0)
+
+
 def test_a_strong_tables_witness_keeps_the_pool():
     async def scene(kept):
         table = kept.cluster.tables.new_table(create_body(TableName="Ledger"), CALLER)
