@@ -77,4 +77,6 @@ def copy_cancelled(recovery: ObservedRecovery) -> list[CopyCancelled] | None:
 
 
 def _hold_nothing(claims: tuple[ObservedClaim, ...], recovery: ObservedRecovery) -> bool:
-    return all(node.is_given_up and not node.replicas for node in recovery.nodes_on(claims))
+    """A node that answers and is not being drained may still be given replicas."""
+    nodes = recovery.nodes_on(claims)
+    return not any(node.replicas or (node.is_heard and not node.is_draining) for node in nodes)

@@ -18,7 +18,6 @@ from stator_operator.pools.planning.actions import (
     Delete,
     DeleteClaim,
     DrainNode,
-    GiveUpNode,
     RestartPod,
 )
 from stator_operator.pools.planning.sets import is_foreign
@@ -193,12 +192,8 @@ def _force(pod: ObservedPod) -> Action:
 def _vacate(claims: tuple[ObservedClaim, ...], recovery: ObservedRecovery) -> Iterator[Action]:
     """Move the serving pool off these volumes. It takes any empty pod, of whatever generation."""
     for node in recovery.nodes_on(claims):
-        if node.is_given_up:
-            continue
         if node.is_heard and not node.is_draining:
             yield DrainNode(node.node_id)
-        elif not (node.replicas or node.needed):
-            yield GiveUpNode(node.node_id)
 
 
 def _when_vacated(claims: tuple[ObservedClaim, ...], recovery: ObservedRecovery) -> str:

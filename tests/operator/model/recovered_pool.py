@@ -34,7 +34,6 @@ class Volume:
     replicas: int = 0
     is_rewound: bool = False
     is_draining: bool = False
-    is_given_up: bool = False
 
 
 def name_of(body):
@@ -321,8 +320,7 @@ class RecoveredPool:
             self.audited.append(members["evidence"])
         elif path.startswith("/v1/nodes/"):
             (volume,) = (found for found in running.values() if path.endswith(f"/{found.node_id}"))
-            assert method == "PUT" or not volume.replicas
-            volume.is_draining, volume.is_given_up = True, method == "DELETE"
+            volume.is_draining = members["drain"]
         return {}
 
     def _facts(self, running, leading):
@@ -330,7 +328,6 @@ class RecoveredPool:
         nodes = [
             fake_cluster.node_line(name, label_of(pods[name], naming.ZONE_LABEL), volume.replicas)
             | {"node_id": volume.node_id, "draining": volume.is_draining}
-            | {"given_up": volume.is_given_up}
             for name, volume in running.items()
             if volume.incarnation in (leading, "")
         ]

@@ -14,6 +14,7 @@ is fenced or in maintenance is left alone.
 
 from __future__ import annotations
 
+from stator_operator import naming
 from stator_operator.pools.evidence import (
     VolumeEvidence,
     copies_elsewhere,
@@ -91,7 +92,9 @@ def plan_successions(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     for node in observed.nodes or ():
         if node.is_given_up or node.is_heard or node.needed or not node.zone:
             continue
-        if not node.pod.startswith(f"{pool.set_name(node.zone)}-"):
+        generations = range(pool.storage_generation + 1)
+        sets = (naming.stateful_set_name(pool.name, node.zone, number) for number in generations)
+        if not any(node.pod.startswith(f"{name}-") for name in sets):
             continue
         pod, claim = observed.pod_called(node.pod), observed.claim_of(node.pod)
         successor = observed.node_of(node.pod)  # If it answers, then from another volume.

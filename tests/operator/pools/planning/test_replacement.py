@@ -269,6 +269,12 @@ def test_a_claim_that_is_being_deleted_goes_first_and_waits_for_no_other_pod():
     assert doings(seen) == [RestartPod(POD, f"pod-{POD}")]
 
 
+def test_an_emptied_node_of_an_earlier_generation_is_given_up_once_it_has_gone():
+    world = replace(with_node(lost(), POD, replicas=0), pods=(), claims=())
+    plan_successions(replace(POOL, storage_generation=2), world, draft := Plan())
+    assert draft.actions == (GiveUpNode(f"node-{POD}"),)
+
+
 def test_a_node_is_given_up_only_once():
     plan_successions(
         POOL,
