@@ -2,120 +2,20 @@
 
 import asyncio
 import base64
-from datetime import UTC, datetime
 
 import pytest
 
-from fake_api import FakeApi
 from model.objects import apply_from_git, lose, restore, rewind, snapshot
-from real_supervisor import NAMESPACE, POOL, Kept
+from real_supervisor import NAMESPACE, POOL
 from resource_changes import an_object, pool_spec
 from samples.sample_trigger import HEADER, QUEUE, SERVICE, trigger_spec
 from shared_pool import SHARED, Namespace, remove_role, set_teams, team
-from stator_core.features.triggers.outcomes import WITHOUT_ANSWER, Outcome
-from stator_core.times import time_text
+from stator_core.features.triggers.outcomes import WITHOUT_ANSWER
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.pools.planning.missing_objects import missing_conditions
 from stator_operator.triggers.plan import request
-from support import virtual_hosts
-from support.deleted_tables.replacing import replace_table
-from support.small_cluster import SmallCluster
-from support.triggers.triggering import Function, Triggering, poisoned
-
-OWNER = f"{NAMESPACE}/one"
-STREAM = {"streamEnabled": True, "streamViewType": "NEW_AND_OLD_IMAGES"}
-
-
-class Shop:
-    """`headers` and `urls` are those of each call."""
-
-    def __init__(self):
-        self.function, self.headers, self.urls = Function(), [], []
-        self.music = Triggering(SmallCluster(), self.function)
-        self.cluster = self.music.process
-        for pod in self.cluster.pods:
-            pod.call = self._call
-
-    async def _call(self, definition, event, _confirm=None):
-        self.headers.append(definition.target.headers)
-        self.urls.append(definition.target.url)
-        if event.is_bare:  # It tells of a failure.
-            return Outcome(1)
-        return await self.function(definition, event)
-
-    async def start(self, server):
-        await self.music.start()
-        self.server, self.kept = server, Kept(server, self.cluster, triggers=self.music.kept)
-        self.music.role.operations |= self.kept.supervisor.operations
-        self.kept.put_pool()
-        self.put("Service", spec=SERVICE)
-
-    def put(self, kind, **members):
-        metadata = {"name": "handler", "namespace": NAMESPACE}
-        self.server.put({"apiVersion": "v1", "kind": kind, "metadata": metadata, **members})
-
-    def put_secret(self, value):
-        self.put("Secret", data={"token": base64.b64encode(value).decode()})
-
-    async def put_table(self, **spec):
-        self.kept.put_table(**{"streamSpecification": STREAM, "deletionPolicy": "Delete"} | spec)
-        await self.kept.until_rest()
-
-    def apply(self, **spec):
-        new, created = an_object("Trigger", {}), time_text(self.cluster.clock.now())
-        new["metadata"] |= {"namespace": NAMESPACE, "creationTimestamp": created}
-        found = self.server.objects.get(("triggers", NAMESPACE, "one"), new)
-        self.server.put(found | {"spec": trigger_spec(**spec)})
-
-    async def write(self, *numbers):
-        for number in numbers:
-            item = {"Artist": {"S": "a"}, "n": {"N": str(number)}}
-            await self.cluster.execute("PutItem", TableName="Music", Item=item)
-
-    async def look(self):
-        self.kept.now = datetime.fromtimestamp(self.cluster.clock.now(), UTC)
-        return await self.kept.look("Trigger")
-
-    async def until(self, is_so):
-        """The status then."""
-        for _ in range(60):
-            if is_so(status := (await self.look())["status"]):
-                return status
-            await asyncio.sleep(1)
-        raise AssertionError(status)
-
-    async def says(self, state):
-        return await self.until(lambda status: status["state"] == state)
-
-    def events(self):
-        return {it["reason"]: it["note"] for it in self.server.of("Event")}
-
-    @property
-    def left(self):
-        return [*self.music.service.triggers.values(), *self.music.kept.functions.keys() - {"f"}]
-
-
-async def take_changes(shop, pool):
-    while True:
-        seconds = await shop.kept.listener.once(NAMESPACE, pool)
-        await asyncio.sleep(seconds)
-
-
-def in_a_shop(story):
-    async def main():
-        shop = Shop()
-        async with shop.cluster, FakeApi() as server:
-            await shop.start(server)
-            stepping = asyncio.create_task(shop.kept.supervisor.wanted.run())
-            await story(shop)
-            stepping.cancel()
-            await shop.music.role.stop()
-            await shop.kept.close()
-
-    def test():
-        virtual_hosts.run(main())
-
-    return test
+from support.triggers.triggering import poisoned
+from trigger_shop import OWNER, STREAM, in_a_shop, take_changes
 
 
 @in_a_shop
@@ -585,41 +485,3 @@ async def test_a_copy_from_before_a_trigger_was_recreated_goes_on_where_its_name
     restore(shop.server, saved)
 
     assert (await shop.says("Active"))["uuid"] == second["uuid"]
-
-
-async def pauses_until_an_edit(shop, is_new_pool):
-    await shop.put_table()
-    shop.apply()
-    before = await shop.says("Active")
-    if is_new_pool:
-        await shop.music.service.delete(before["uuid"])
-    await replace_table(shop.cluster)
-    await shop.write(1)
-
-    status = await shop.says("Suspended")
-    await asyncio.sleep(5)
-    assert "replaced" in condition_of(await shop.look(), "Ready")["message"]
-    assert shop.function.events == [] and (is_new_pool or status["uuid"] == before["uuid"])
-    shop.apply(batchSize=7)
-    await shop.says("Active")
-    await shop.music.has_taken(1)
-
-
-@in_a_shop
-async def test_it_pauses_on_a_table_that_replaces_its_own(shop):
-    await pauses_until_an_edit(shop, is_new_pool=False)
-
-
-@in_a_shop
-async def test_it_pauses_on_such_a_table_of_a_pool_that_lacks_its_mapping(shop):
-    await pauses_until_an_edit(shop, is_new_pool=True)
-
-
-@in_a_shop
-async def test_a_new_one_sends_from_such_a_table(shop):
-    await shop.put_table()
-    await replace_table(shop.cluster)
-    shop.apply()
-    await shop.says("Active")
-    await shop.write(1)
-    await shop.music.has_taken(1)

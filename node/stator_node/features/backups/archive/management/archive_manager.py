@@ -12,7 +12,7 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -28,10 +28,9 @@ from stator_core.model.tables.table import Table
 from stator_node import machine, maintenance, periodic
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.backups.archive.management import inheritance
 from stator_node.features.backups.archive.management.compaction import Compaction
-from stator_node.features.backups.archive.management.finding import find_all
 from stator_node.features.backups.archive.management.health import ArchiveHealth
+from stator_node.features.backups.archive.management.inheritance import WORK, Inheritance
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
@@ -39,7 +38,6 @@ from stator_node.features.backups.archive.management.store_changes import StoreC
 from stator_node.features.backups.archive.management.stored_windows import StoredWindows
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     RETRY_SECONDS,
-    TIDY_SECONDS,
     TimelineContext,
     TimelineMaintenance,
 )
@@ -55,8 +53,6 @@ ROUND_SECONDS = 1.0
 HURRIED_SECONDS = 0.05
 IDLE_SECONDS = 60.0
 ANSWER_SECONDS = 3.5
-INHERIT_SECONDS = 5.0
-WORK = "keeping the archive"
 # DynamoDB's latest restorable time stays at the moment of switching on for this long.
 FIRST_MOMENT_AGE_MAX = stamp_at(300_000)
 NO_ANSWER = "Not all partitions of the table have answered: try again."
@@ -102,9 +98,7 @@ class ArchiveManager:
         self.store_changes = StoreChanges(shared, self._works)
         self._stored_windows = StoredWindows(shared, self.compaction, self._tasks)
         self._held: list[str] = []  # timelines that a request uses, which must not end
-        self._finding = asyncio.Lock()
-        self._is_taken_up = False  # whether the record's timelines and points are being worked on
-        self._owning = asyncio.Event()
+        self._inheritance = Inheritance(shared)
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
 
     # What backups, restores and exports ask.
@@ -422,37 +416,11 @@ class ArchiveManager:
         return timeline
 
     async def inherit(self, former: ItemStore) -> None:
-        """Adopt the backups and windows of the predecessor that had this control store.
-
-        It may be older than the object store, which this only reads. If that takes too long, it
-        goes on in the background, and `check_found` refuses meanwhile. Nothing that is inherited is
-        removed before `own_inherited`. Safe to repeat. Raises StorageFailed.
-        """
-        inherited = ArchiveRecord(former)
-        if isinstance(self.shared.archive, NoArchive) or not inherited.owner:
-            return
-        with suppress(TimeoutError):
-            async with asyncio.timeout(INHERIT_SECONDS):
-                async with self._finding:
-                    inheritance.copy_record(self._record, inherited, self.shared.now())
-                with self.shared.problems.noted(WORK):
-                    await self._find()
-        self.shared.news.set()
+        await self._inheritance.take(former)
 
     def own_inherited(self) -> None:
-        """Let what was inherited expire and be removed like the rest. Raises StorageFailed."""
-        if self._record.spared_owners:
-            self._record.save_former_owners(self._record.former_owners, spares=False)
-            self._owning.set()
-            for timeline in self._record.timelines:
-                self._tidy(timeline)
-
-    async def _find(self) -> None:
-        async with self._finding:
-            if self._record.is_lost:
-                await find_all(self._record, self.shared.archive, self.shared.now())
-                self._points.follow_record()
-                self._is_taken_up = False
+        for timeline in self._inheritance.own():
+            self._tidy(timeline)
 
     async def take_over(self) -> None:
         """Let removal go on, though a copy has used the archive. Raises StoreFailed."""
@@ -505,7 +473,7 @@ class ArchiveManager:
         """Run rounds and the background tasks until cancelled."""
         shared = self.shared
         await shared.until_serving()
-        self._tasks.start(periodic.restarting(self._clear_inherited))
+        self._tasks.start(periodic.restarting(self._inheritance.run))
         self._tasks.start(periodic.restarting(self._claim))
         self._tasks.start(periodic.restarting(self.watermark.run))
         if not isinstance(shared.archive, NoArchive):
@@ -520,8 +488,8 @@ class ArchiveManager:
                     if self._is_lost():
                         if not self._record.former_owners:
                             await self.take_over()  # The claims that the record lacks are its own.
-                        await self._find()
-                    if not self._is_taken_up:
+                        await self._inheritance.find()
+                    if self._inheritance.has_news:
                         self._take_up()
                     pause = await self._round() if self._record.owner else IDLE_SECONDS
                 await maintenance.rest(shared.news, pause)
@@ -530,18 +498,8 @@ class ArchiveManager:
             self.store_changes.tasks.cancel()
             self._partitions.stop()
 
-    async def _clear_inherited(self) -> None:
-        shared, record, work = self.shared, self._record, "clearing away what was inherited"
-        while True:
-            with shared.problems.noted(work):
-                for owner in () if record.spares_former else record.former_owners:
-                    if not record.is_lost and await shared.claims.is_alone():
-                        await inheritance.clear_away(shared, owner)
-            is_soon = work in shared.problems.present or record.is_lost
-            await maintenance.rest(self._owning, IDLE_SECONDS if is_soon else TIDY_SECONDS)
-
     def _take_up(self) -> None:
-        self._is_taken_up = True
+        self._inheritance.has_news = False
         self._tasks.start(self._take_up_timelines())
         for point in self._points.waiting.values():
             self._take_on(point)

@@ -8,7 +8,6 @@ from stator_core.errors import ServiceUnavailable
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.management import inheritance
 from stator_node.features.backups.archive.management.archive_manager import (
-    INHERIT_SECONDS,
     ArchiveManager,
 )
 from stator_node.features.backups.archive.management.record import ArchiveRecord
@@ -140,7 +139,7 @@ def test_without_the_store_the_list_is_unknown_until_it_is_back(outage):
 
         await manager_of(heir).inherit(former)
 
-        assert heir.now() - began <= INHERIT_SECONDS + 0.1
+        assert heir.now() - began <= inheritance.INHERIT_SECONDS + 0.1
         with pytest.raises(ServiceUnavailable, match="being read from the archive"):
             await statuses(heir)
         await heir.restart()
