@@ -149,7 +149,7 @@ def check_whole(kept: Table, view: ClusterView) -> None:
         )
     if kept.deletion is not None and kept.deletion.is_partly_lost:
         raise ResourceInUseException(
-            f"The deleted table {kept.name} has lost all replicas of a partition. Bring it back "
+            f"The deleted table {kept.name} has lost a partition for good. Bring it back "
             "from a backup with `stator archive restore`, and remove the rest with `stator purge`."
         )
     parts = needed_parts(kept)
