@@ -133,7 +133,7 @@ class Plan:
             by,
             is_audited,
             self.accepts_empty,
-            promised=tuple(sorted(tables)),
+            tables=tuple(sorted(tables)),
             source_nodes=tuple(sorted(holders)),
             nodes_needed=self.nodes_needed,
             bytes_needed=self.bytes_needed,
@@ -142,7 +142,6 @@ class Plan:
             return whole
         return replace(
             whole,
-            tables=tuple(sorted(tables)),
             indexes=tuple(sorted(indexes)),
             token_partitions=tuple(filter(None, of_tokens)) if of_tokens else None,
         )

@@ -52,8 +52,7 @@ class Recovery(Record):
     confirmed_by: str = ""
     is_audited: bool = False  # It has passed a gateway, whose audit has therefore seen it.
     accepts_empty: bool = False
-    tables: tuple[int, ...] = ()
-    promised: tuple[int, ...] = ()  # the tables that its plan has shown as copied, in any scope
+    tables: tuple[int, ...] = ()  # that its plan has shown as copied
     indexes: tuple[int, ...] = ()
     token_partitions: tuple[int, ...] | None = None  # that have survivors. None: none is lost.
     source_nodes: tuple[str, ...] = ()  # that the plan has counted on, in the order of asking

@@ -118,7 +118,7 @@ def _table_plans(
         for table in tables
     ]
     for table in planned:
-        is_promised = table.table.identifier in confirmed.promised
+        is_promised = table.table.identifier in confirmed.tables
         may_lack = confirmed.accepts_empty or not answers.lacks_data(table)
         if table.outcome is Outcome.LEFT_OUT and (is_promised or not may_lack):
             lacking = "its encryption key" if table.lacks_key else "a replica of some range"

@@ -76,7 +76,10 @@ class RecoveryService:
         """A copy gets its source's latest policies and tags. Any other change would be lost."""
         for job in self._jobs.running_of(RECOVERY) if change.before is not None else ():
             assert change.before is not None
-            is_source = change.before.identifier in recovery_of(job).tables
+            confirmed = recovery_of(job)
+            is_source = (
+                confirmed.scope is Scope.TABLES and change.before.identifier in confirmed.tables
+            )
             if is_source and not copies.differ_only_in_access(change.before, change.after):
                 raise ResourceInUseException(
                     f"Table {change.before.name} is being copied by recovery {job.name}. Wait for "
