@@ -45,3 +45,18 @@ def test_wrong_members_are_refused(tmp_path):
             assert it.role.life.kept_seconds("JOB_ENDED") == 0
 
     run(main())
+
+
+def test_a_new_pool_keeps_tables_for_its_predecessors_period(tmp_path):
+    async def main():
+        async with KeepingRole(tmp_path / "former").running() as former:
+            await put(OperatorDeletedTables(former.role, former.keeping))
+            async with KeepingRole(tmp_path / "new").running() as new:
+                api = OperatorDeletedTables(new.role, new.keeping)
+                assert api.facts()["deleted_tables"]["seconds"] != 600
+
+                api.inherit(former.role.store)
+
+                assert api.facts()["deleted_tables"]["seconds"] == 600
+
+    run(main())

@@ -91,3 +91,15 @@ def test_an_undeleted_table_keeps_its_owner_and_takes_no_foreign_name(name, owne
     assert table.owner == owner
     with pytest.raises(ValidationException, match=refusal) if refusal else nullcontext():
         successor().before_undeletion(deleted, table)
+
+
+def test_a_new_pool_has_its_predecessors_prefixes_before_the_operator_speaks():
+    life, request = SimpleNamespace(storage_failed=None), {"red.": "red"}
+    former, store = MemoryItemStore(), MemoryItemStore()
+    run(Teams(former, Catalog(former), life).put(OperatorRequest("PUT", (), members=request)))
+    teams = Teams(store, Catalog(store), life)
+    assert teams.owner_of_new("red.new") == POOL
+
+    teams.inherit(former)
+
+    assert Teams(store, Catalog(store), life).owner_of_new("red.new") == "red"
