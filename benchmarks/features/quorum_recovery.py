@@ -52,6 +52,7 @@ LOST = ("zone-2", "zone-3")
 # Each client moves money between two items of its own. `check_index` samples none of them.
 PAIRS = [(number, number + 1) for number in range(1, 17, 2)]
 TRANSACTING_SECONDS = 3.0
+TRIES = 10
 RATIO_MAX = 1.3
 
 
@@ -90,8 +91,17 @@ def timed(title: str, server: Server, fill: Callable[[Server], None]) -> float:
     return took
 
 
+def read(server: Server, operation: str, **members: object) -> Json:
+    """Ask again while a leader changes."""
+    for _ in range(TRIES - 1):
+        with contextlib.suppress(RuntimeError, OSError):
+            return call(server, operation, **members)
+        time.sleep(LOOK_SECONDS)
+    return call(server, operation, **members)
+
+
 def is_active(server: Server) -> bool:
-    table = call(server, "DescribeTable", TableName=TABLE)["Table"]
+    table = read(server, "DescribeTable", TableName=TABLE)["Table"]
     (index,) = table["GlobalSecondaryIndexes"]
     assert index["IndexName"] == INDEX["IndexName"]
     return {table["TableStatus"], index["IndexStatus"]} == {"ACTIVE"}
@@ -174,7 +184,7 @@ def recover(plan_id: str, server: Server) -> None:
 def scanned(server: Server) -> Iterator[Json]:
     start: Json = {}
     while True:
-        page = call(server, "Scan", TableName=TABLE, ConsistentRead=True, **start)
+        page = read(server, "Scan", TableName=TABLE, ConsistentRead=True, **start)
         yield from page["Items"]
         if "LastEvaluatedKey" not in page:
             return
