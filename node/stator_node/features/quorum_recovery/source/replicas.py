@@ -33,9 +33,10 @@ from stator_node.engine.tables.catalog import (
     TABLE_PREFIX,
     descriptor_in,
 )
+from stator_node.engine.tables.range_count import SHORT_SAMPLE_ENTRIES, CountedRange
 from stator_node.features.quorum_recovery.source import logs, pages
 from stator_node.features.quorum_recovery.source.logs import Overlay
-from stator_node.interfaces import StorageDamaged, StorageLocked
+from stator_node.interfaces import StorageDamaged, StorageFailed, StorageLocked
 from stator_node.scheduler import running_scheduler
 
 
@@ -70,7 +71,6 @@ class Replicas:
         # Entries from after a volume's return must not hide that earlier ones are missing.
         if (copied_at := self._node.rewound_to()) is not None:
             stamps = min(stamps[0], last := stamp_at(int(copied_at * 1000))), min(stamps[1], last)
-        resources = self._host.snapshot_resources
         return Survivor(
             self._host.node_id,
             hosted.replica_id,
@@ -78,9 +78,19 @@ class Replicas:
             self._condition(hosted),
             overlay.log_end,
             *stamps,
-            resources.size_of(hosted) + resources.growth_of(hosted),
+            self._size_of(hosted),
             copied_at is not None,
         )
+
+    def _size_of(self, hosted: HostedReplica) -> int:
+        """Estimate its bytes. A node's own figure lags, and it never measures a stopped replica."""
+        resources = self._host.snapshot_resources
+        size = resources.size_of(hosted) + resources.growth_of(hosted)
+        if hosted.state is not None:
+            items = CountedRange(*hosted.state.owned_ranges()[0])
+            with suppress(StorageFailed):
+                size = max(size, items.sample(self._host.store, SHORT_SAMPLE_ENTRIES).stored_bytes)
+        return size
 
     def _condition(self, hosted: HostedReplica) -> Condition:
         if hosted.rebuilding:
