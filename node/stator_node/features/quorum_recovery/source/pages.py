@@ -7,17 +7,17 @@ from typing import Final
 
 from stator_core.engine.ingestion import item_batches
 from stator_core.engine.ingestion.item_batches import SizedItem
-from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.quorum_recovery.pages import Page
 from stator_core.model.formats import item_format
-from stator_core.model.keys.key_format import HASH_SPACE, hash_of, identifier_of
+from stator_core.model.keys.key_format import successor
 from stator_node.engine.disk_reads import background
 from stator_node.interfaces import ItemStore, StorageDamaged
 from stator_node.scheduler import running_scheduler
 
 PAGE_BYTES: Final = 1 << 20
 ITEMS_AT_ONCE: Final = 256
+LAST_ENDING: Final = b"\xff" * 64
 Entries = list[tuple[bytes, bytes]]
 
 
@@ -68,20 +68,30 @@ def _sound(entries: Entries, page: Page) -> list[SizedItem]:
 
 
 async def _behind_damage(store: ItemStore, start: bytes, end: bytes) -> bytes:
-    """Return about the first key after `start` from which the store can be read again."""
-    identifier, damaged, step = identifier_of(start), hash_of(start), 1
+    """Return the first key after `start` from which the store can be read again.
 
-    async def is_readable(place: int) -> bool:
+    It shortens `start` to what the last unreadable key begins with, and finds the rest by bytes.
+    """
+
+    async def is_readable(key: bytes) -> bool:
         await running_scheduler().give_way(WorkClass.REPAIR)
         try:
-            key = place_key(identifier, place)
-            return key >= end or store.cursor("items", key, end).take(1) is not None
+            if start < key < end:
+                store.cursor("items", key, end).take(1)
         except StorageDamaged:
             return False
+        return key > start
 
-    while not await is_readable(sound := min(damaged + step, HASH_SPACE)):
-        damaged, step = sound, 2 * step
-    while sound - damaged > 1:
-        middle = (damaged + sound) // 2
-        damaged, sound = (damaged, middle) if await is_readable(middle) else (middle, sound)
-    return min(place_key(identifier, sound), end)
+    last = start
+    while not await is_readable(successor(last)):
+        last = last[:-1]
+    while not await is_readable(last + b"\0"):
+        if not await is_readable(last + LAST_ENDING):
+            return min(successor(last), end)
+        damaged, sound = 0, 256
+        while sound - damaged > 1:
+            middle = (damaged + sound) // 2
+            is_sound = await is_readable(last + bytes([middle]))
+            damaged, sound = (damaged, middle) if is_sound else (middle, sound)
+        last += bytes([damaged])
+    return min(last + b"\0", end)

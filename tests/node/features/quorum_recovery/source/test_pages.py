@@ -20,10 +20,10 @@ def stored(key, payload=b"{}"):
 class Store(MemoryItemStore):
     """A scan fails when it meets one of the keys of `block`."""
 
-    def __init__(self, block=()):
+    def __init__(self, block=(), keys=KEYS):
         super().__init__()
         self.block = block
-        self.write([("items", key, stored(key)) for key in KEYS], sync=False)
+        self.write([("items", key, stored(key)) for key in keys], sync=False)
 
     def cursor(self, family, start, end):
         cursor, block = super().cursor(family, start, end), self.block
@@ -71,6 +71,15 @@ async def test_a_damaged_block_costs_only_its_own_items():
     assert list(items_of(page)) == KEYS[:100] + KEYS[140:]
     ((start, end),) = page.unread
     assert KEYS[99] < start <= KEYS[100] and KEYS[139] < end <= KEYS[140]
+
+
+@in_virtual_time
+async def test_the_rest_of_a_damaged_item_collection_is_read():
+    keys = [KEYS[0] + b"%05d" % number for number in range(2000)] + KEYS[1:]
+
+    page = await pages.read(Store(block=keys[10:20], keys=keys), START, END, {})
+
+    assert list(items_of(page)) == keys[:10] + keys[20:]
 
 
 @in_virtual_time
