@@ -35,6 +35,7 @@ from stator_node.engine.transport.contacts import SILENT_SWEEPS_MAX
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive.reading.newest import archived_until
+from stator_node.features.quorum_recovery.source import peers
 from stator_node.features.quorum_recovery.source.replicas import Replicas
 from stator_node.features.quorum_recovery.source.seals import RecoverySeals
 from stator_node.interfaces import StorageFailed
@@ -60,6 +61,7 @@ class RecoveryRequests:
         node.requests.reported[SOURCES_OF] = self._seals.open_ids
         node.requests.on_reached.append(self._note_reached)
         node.background.append(when_cancelled(self._tasks.cancel))
+        node.run(peers.pass_on, node, self._seals)
 
     def _note_reached(self, node_ids: list[str]) -> None:
         """Note that a gateway or supervisor reaches these nodes, which this one does not."""

@@ -1,0 +1,38 @@
+"""A sealed survivor seals the nodes that return, also while no supervisor runs."""
+
+import asyncio
+
+import pytest
+
+from simulation.product.client import Failed
+from simulation.product.stories import KEYS
+from simulation.quorum_recovery.losing import POOL
+from simulation.quorum_recovery.recovery_world import item_of
+
+pytestmark = pytest.mark.long
+
+
+def is_final(node):
+    return b'"FINAL"' in (node.store.get_from("meta", b"sources") or b"")
+
+
+def test_nodes_that_return_between_the_final_seal_and_the_result_take_no_write(lone_survivor):
+    async def story(pool):
+        plan_id = await pool.confirm()
+        for process in pool.region.processes("gateway", "supervisor"):
+            process.may_end = True
+        while not is_final(pool.survivor):  # noqa: ASYNC110  # Nothing announces it.
+            await asyncio.sleep(0.0005)
+
+        with pool.without_supervisor():
+            pool.bring_back(pool.lost)
+            await asyncio.sleep(10)
+            put = {"TableName": "Music", "Item": item_of("late")}
+            with pytest.raises(Failed):
+                await pool.client.once(pool.region, "PutItem", put)
+
+        await pool.until_state(plan_id, "RECOVERED")
+        await pool.until_joined()
+        assert await pool.keys() == KEYS
+
+    lone_survivor(story, POOL)
