@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from stator_core.evidence import Evidence
-from stator_core.features.quorum_recovery.recovery import Scope, Seal, furthest
+from stator_core.features.quorum_recovery.recovery import Scope, Seal, furthest, plan_id_of
 from stator_core.features.quorum_recovery.survey import Survey
 
 
@@ -32,6 +32,16 @@ def seal_of(plan_id: str, sources: Sequence[Survey]) -> Seal:
     seal = furthest(stored)[plan_id].seal
     is_disputed = seal is Seal.CANCELLED and any(copy.seal is not seal for copy in stored)
     return Seal.SEALED if is_disputed else seal
+
+
+def nodes_of_successor(plan_id: str, surveys: Iterable[Survey]) -> list[str]:
+    """Return the nodes that hold nothing but this recovery's copy, if anything."""
+    return [
+        survey.node_id
+        for survey in surveys
+        if not survey.incarnation
+        or (survey.is_provisional and plan_id_of(survey.incarnation) == plan_id)
+    ]
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
     FOLDER/sealing-PLAN/     node-1 … are on their way here
     FOLDER/sealed-PLAN/      they are here, and a new pool has the directories of those names
-    FOLDER/cancelled-PLAN/   they are on their way back
+    FOLDER/cancelled-PLAN/   they are on their way back. `unwanted` has the new nodes' ids
     FOLDER/accepted-PLAN/    they are being deleted
 
 Each has a cluster.json that lists its nodes. `finish` completes what a name says, also after
@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -23,10 +23,11 @@ from typing import Final
 
 from stator_core.features.quorum_recovery.directories import DirectoryEvidence, directories_unwanted
 from stator_core.features.quorum_recovery.recovery import PLAN_ID_DIGITS, Seal
-from stator_node.engine.object_store.atomic_files import sync_path
+from stator_node.engine.object_store.atomic_files import sync_path, write_atomically
 from stator_node.engine.storage.folder import FolderRefused, locked
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import ClusterFile
+from stator_node.processes.damaged_files import node_id_in
 
 logger = logging.getLogger(__name__)
 
@@ -35,6 +36,8 @@ SEALED: Final = "sealed"
 CANCELLED: Final = "cancelled"
 ACCEPTED: Final = "accepted"
 PLAN_ID: Final = "[0-9a-f]" * PLAN_ID_DIGITS  # A person's own directory must not pass for a place.
+UNWANTED: Final = "unwanted"
+REMOVED: Final = "removed"  # A directory gets this name first, so that no half of one is left.
 LOOK_SECONDS: Final = 0.1
 
 
@@ -65,6 +68,12 @@ def enter(place: Path, state: str) -> Path:
     return renamed
 
 
+def cancel(place: Path, new_nodes: Iterable[str]) -> None:
+    """Record that its directories are to go back, and that only these nodes are to be deleted."""
+    write_atomically(place / UNWANTED, "\n".join(new_nodes).encode(), replace=True)
+    enter(place, CANCELLED)
+
+
 async def finish(folder: Path, nodes: Sequence[Path]) -> None:
     """Complete every move. Call it with the control directory's lock, before `nodes` start."""
     for place in in_state(folder, SEALING):
@@ -93,12 +102,28 @@ async def _set_aside(place: Path, nodes: Sequence[Path]) -> None:
 
 async def _put_back(place: Path, nodes: Sequence[Path]) -> None:
     for node in nodes:
-        if (place / node.name).exists():
+        if (sealed := place / node.name).exists():
             if node.exists():
-                with await _lock_of(node):
-                    await _remove(node, _evidence_of(place))
-            await _move(place / node.name, node)
+                await _make_way(node, sealed)
+            if sealed.exists():
+                await _move(sealed, node)
+    if (place / REMOVED).exists():
+        await _remove(place / REMOVED, _evidence_of(place))
+    (place / UNWANTED).unlink(missing_ok=True)
     _close(place)
+
+
+async def _make_way(node: Path, sealed: Path) -> None:
+    """Settle which of two directories gets a node's name, where a person may have put one."""
+    place = sealed.parent
+    if node_id_in(node) in (place / UNWANTED).read_text().split():
+        (place / REMOVED).mkdir(exist_ok=True)
+        await _move(node, place / REMOVED / node.name)
+        return
+    had_data = node_id_in(sealed) in (pod.name for pod in cluster_file.read(place).nodes.values())
+    spare = node.with_name(f"{node.name}.spare-{plan_id_of(place)}")
+    await _move(node if had_data else sealed, spare)
+    logger.warning("two directories were meant for %s, so one is kept as %s", node, spare)
 
 
 def _close(place: Path) -> None:

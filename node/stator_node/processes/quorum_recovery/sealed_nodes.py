@@ -19,6 +19,7 @@ from stator_core.features.quorum_recovery.directories import (
     SuccessorAccepted,
     SuccessorCancelled,
     directories_unwanted,
+    nodes_of_successor,
     plan_that_seals,
     seal_of,
 )
@@ -34,7 +35,7 @@ from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, 
 from stator_node.processes.features import Features
 from stator_node.processes.node_processes import NodeProcesses, folders_of
 from stator_node.processes.quorum_recovery import directories
-from stator_node.processes.quorum_recovery.directories import ACCEPTED, CANCELLED, SEALED
+from stator_node.processes.quorum_recovery.directories import ACCEPTED, SEALED
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 
@@ -155,7 +156,8 @@ class SealedNodes:
                 case SuccessorAccepted():
                     await self._discard(place)
                 case SuccessorCancelled():
-                    directories.enter(place, CANCELLED)
+                    await processes.stop()
+                    directories.cancel(place, nodes_of_successor(plan_id, surveys.values()))
                     return True
         return False
 

@@ -6,6 +6,7 @@ from stator_core.features.quorum_recovery.directories import (
     SuccessorAccepted,
     SuccessorCancelled,
     directories_unwanted,
+    nodes_of_successor,
     plan_that_seals,
     seal_of,
 )
@@ -49,3 +50,15 @@ def test_only_a_pool_that_waits_for_its_copy_goes_aside(surveys, expected):
 )
 def test_directories_go_only_when_their_sources_say_so(sources, has_served, expected):
     assert directories_unwanted("plan", seal_of("plan", sources), has_served=has_served) == expected
+
+
+def test_only_empty_nodes_and_those_of_the_plans_own_copy_are_new():
+    plan_id, other = "a" * 12, "b" * 12
+    surveys = [
+        Survey("empty"),
+        Survey("returned", incarnation="1-old"),
+        Survey("new", incarnation=f"2-0000{plan_id}+1-old", is_provisional=True),
+        Survey("other", incarnation=f"2-0000{other}+1-old", is_provisional=True),
+    ]
+
+    assert nodes_of_successor(plan_id, surveys) == ["empty", "new"]

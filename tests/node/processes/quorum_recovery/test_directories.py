@@ -6,6 +6,7 @@ import os
 
 import pytest
 
+from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import locked
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import ClusterFile, Place
@@ -13,9 +14,9 @@ from stator_node.processes.node_processes import folders_of
 from stator_node.processes.quorum_recovery import directories
 
 PLAN = "0123456789ab"
-LISTED = ClusterFile("c", Place("g", "127.0.0.1", 1), {"zone-1": Place("old", "127.0.0.1", 2)})
-OLD = {"node-1": "old 1", "node-2": "old 2"}  # The third directory is lost.
-NEW = {"node-1": "new 1", "node-2": "new 2", "node-3": "new 3"}
+LISTED = ClusterFile("c", Place("g", "127.0.0.1", 1), {"zone-1": Place("old-1", "127.0.0.1", 2)})
+OLD = {"node-1": "old-1", "node-2": "old-2"}  # The third directory is lost.
+NEW = {"node-1": "new-1", "node-2": "new-2", "node-3": "new-3"}
 
 
 class Killed(Exception):
@@ -26,6 +27,7 @@ def fill(folder, contents):
     for name, text in contents.items():
         (folder / name).mkdir()
         (folder / name / "items").write_text(text)
+        node_identity.take(folder / name, node_identity.NodeIdentity("c", "z", text))
 
 
 def contents_of(folder):
@@ -48,7 +50,10 @@ def ending_as(state):
         sealing(folder)
         asyncio.run(finishing(folder))
         fill(folder, NEW)
-        directories.enter(folder / f"sealed-{PLAN}", state)
+        if state == directories.CANCELLED:
+            directories.cancel(folder / f"sealed-{PLAN}", NEW.values())
+        else:
+            directories.enter(folder / f"sealed-{PLAN}", state)
 
     return prepare
 
@@ -97,6 +102,17 @@ def test_a_move_is_completed_after_a_kill_at_any_step(tmp_path, prepare, expecte
         if not was_killed:
             break
     assert step > 5
+
+
+def test_a_cancellation_deletes_no_directory_that_a_person_has_put_back(tmp_path):
+    sealing(tmp_path)
+    asyncio.run(finishing(tmp_path))
+    fill(tmp_path, {"node-1": "found-1", "node-2": "new-2", "node-3": "found-3"})
+    directories.cancel(tmp_path / f"sealed-{PLAN}", NEW.values())
+
+    asyncio.run(finishing(tmp_path))
+
+    assert contents_of(tmp_path) == OLD | {"node-3": "found-3", f"node-1.spare-{PLAN}": "found-1"}
 
 
 def test_a_directory_stays_while_a_process_has_it(tmp_path):
