@@ -2,15 +2,16 @@
 
 import asyncio
 import contextlib
+import json
 
 import pytest
 
-from simulation.product.client import Refused
+from simulation.product.client import AccessKey, Refused
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
 from simulation.product.steps.regions import updates
 from simulation.product.stories import DEFINITION, KEYS
-from simulation.quorum_recovery.losing import POOL, LosingPool, both_scopes
+from simulation.quorum_recovery.losing import POOL, TABLES, LosingPool, both_scopes
 from simulation.quorum_recovery.recovery_world import item_of
 from stator_core.errors import ServiceUnavailable
 from stator_node.features.global_tables.feature import GlobalTables
@@ -209,3 +210,55 @@ def test_a_provisional_pool_tells_no_region_that_it_lacks_a_table(follow, monkey
     follow(story, POOL)
 
     assert set(refusals) == {"Its pool does not serve yet"}
+
+
+def test_a_user_who_is_denied_a_global_table_is_denied_its_copy(follow):
+    async def story(pool):
+        arn, user = (await pool.create())["TableArn"], {"UserName": "ann"}
+        await pool.create("Other")
+        await pool.add_replica()
+        statements = [
+            {"Effect": effect, "Action": "dynamodb:*", "Resource": resource}
+            for effect, resource in (("Allow", "*"), ("Deny", arn))
+        ]
+        document = json.dumps({"Version": "2012-10-17", "Statement": statements})
+        await pool.ask("iam:CreateUser", **user)
+        await pool.ask("iam:PutUserPolicy", **user, PolicyName="own", PolicyDocument=document)
+        made = await pool.ask("iam:CreateAccessKey", **user)
+        key = AccessKey(made["AccessKeyId"], made["SecretAccessKey"])
+        await pool.lose_quorum()
+
+        copy = f"Music-recovered-{(await pool.recover())['PlanId']}"
+
+        def scan(name):
+            return pool.client.once(pool.region, "Scan", {"TableName": name}, key=key)
+
+        assert (await scan("Other"))["Count"] == len(await pool.keys(copy)) == len(KEYS)
+        with pytest.raises(Refused, match="AccessDenied"):
+            await scan(copy)
+        await pool.ask("DeleteResourcePolicy", ResourceArn=arn.replace("Music", copy))
+        await asyncio.sleep(3)
+        assert (await scan(copy))["Count"] == len(KEYS)
+
+    follow(story, POOL)
+
+
+def test_the_copy_stays_aside_though_its_region_is_given_up_meanwhile(follow):
+    async def story(pool):
+        await pool.create()
+        await pool.add_replica()
+        await pool.lose_quorum()
+        survivor, plan_id = pool.holders("Music")[0], await pool.confirm()
+        await pool.until_held(f"stator-recovery.{plan_id}.1")
+        with survivor.down():
+            given_up = {"RegionName": pool.region.name, "Action": "GIVE_UP"}
+            await pool.there("StatorUpdateReplication", **given_up)
+            await asyncio.sleep(20)
+            pool.allow_time()
+
+        await pool.until_state(plan_id, "RECOVERED")
+
+        copy = f"Music-recovered-{plan_id}"
+        assert (await pool.active(copy))["TableArn"].endswith(f"/{copy}")
+
+    follow(story, TABLES)

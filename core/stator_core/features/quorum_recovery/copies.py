@@ -10,9 +10,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+import orjson
+
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.features.backups.requests import restore_all
-from stator_core.features.deleted_tables import undeletion
 from stator_core.model.replicas import lost_replicas
 from stator_core.model.tables.deleted import deletion_record, table_deleted
 from stator_core.model.tables.deletion import NO_END, Undeletion
@@ -20,12 +21,19 @@ from stator_core.model.tables.deletion_stage import Stage, stage_of
 from stator_core.model.tables.former import arn_with_name
 from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import is_of_rehearsal, table_active
-from stator_core.model.tables.table import Fill, Table
+from stator_core.model.tables.table import Fill, ResourcePolicy, Table
 
 UNFINISHED_PREFIX: Final = "stator-recovery."
 NAME_CHARACTERS_MAX: Final = 255
 KEPT_SECONDS_MIN: Final = 86_400  # A table that seems deleted may have been undeleted since.
 REPLACED: Final = "a recovery has copied it, and it stays until that is accepted"
+CLOSED: Final = {
+    "Effect": "Deny",
+    "Principal": "*",
+    "Action": "*",
+    "Resource": "*",
+    "Condition": {"StringNotEquals": {"aws:PrincipalType": "Account"}},
+}
 NOT_SERVING: Final = "the survivors of a lost quorum had it as deleted or unfinished"
 
 
@@ -72,11 +80,17 @@ def unfinished_plan(table: Table) -> str | None:
     return table.name.removeprefix(UNFINISHED_PREFIX).partition(".")[0]
 
 
-def guarded_as(unfinished: Table, source: Table) -> Table:
-    """Give a table that is yet to be filled its source's own policy and tags."""
-    own = (policy for policy in source.policies if policy.stream_label is None)
-    policies = tuple(undeletion.moved_policy(policy, source, unfinished.name) for policy in own)
-    return unfinished.changed(policies=policies, tags=source.tags)
+def closed(table: Table, source: Table) -> Table:
+    """Close a table to all but administrators, because it has its source's items by another name.
+
+    Policies that withhold the source's name do not cover it. The source's statements stay behind
+    the Deny, for the administrator who opens it.
+    """
+    document = orjson.loads(source.policy_text(None) or "{}")
+    statements = document.get("Statement", [])
+    kept = statements if isinstance(statements, list) else [statements]
+    text = orjson.dumps({"Version": "2012-10-17"} | document | {"Statement": [CLOSED, *kept]})
+    return table.changed(policies=(ResourcePolicy(text.decode(), "1"),))
 
 
 def differ_only_in_access(before: Table, after: Table) -> bool:
@@ -93,14 +107,14 @@ def name_of_copy(source: Table, plan_id: str) -> str:
 
 
 def serving_copy(filled: Table, source: Table, name: str, table_id: str, now: float) -> Table:
-    """Return a filled table under its name, with its source's settings. Raises DynamoDBError.
+    """Return a filled table under its name, with its source's settings.
 
     Its partitions know it under the name that it was filled under, so it counts as undeleted.
     """
     quiet = source.changed(time_to_live=None, replication=None, parted=None)
     if source.replication is not None:
-        policies = tuple(undeletion.moved_policy(each, source, name) for each in source.policies)
-        quiet = quiet.changed(arn=arn_with_name(source, name), policies=policies, marks={})
+        quiet = closed(quiet.changed(arn=arn_with_name(source, name), marks={}), source)
+        quiet = quiet.changed(stream=None, latest_stream_label=None)
     named = filled.changed(name=name, arn=quiet.arn, table_id=table_id, fill=Fill(is_done=True))
     return table_active(restore_all.with_settings(named, quiet, now)).changed(
         undeletion=Undeletion(1, filled.first_table_id),
@@ -158,5 +172,7 @@ def notes(source: Table, name: str) -> Iterator[str]:
         yield f"{name}: time to live by {source.expires_by} is off until you switch it on."
     if source.triggers:
         yield f"{name}: its triggers and Kinesis destination send nothing until you enable them."
-    if source.stream_view:
+    if source.replication is not None:
+        yield f"{name}: its resource policy refuses all but administrators, until one changes it."
+    elif source.stream_view:
         yield f"{name}: it has a new stream, and the records of the old one cannot be read."

@@ -59,15 +59,20 @@ def test_a_copy_has_its_sources_guards_but_nothing_that_deletes_or_sends():
     assert copy.first_table_id == "filled"
 
 
-def test_the_copy_of_a_global_table_has_another_name_which_its_policy_guards():
+def test_the_copy_of_a_global_table_has_another_name_and_is_closed():
     copy = copy_of(SOURCE.changed(replication=Replication("eu-west-1", "group")))
 
     assert (copy.name, copy.replication, copy.replaces) == ("Music-recovered-plan", None, None)
-    assert json.loads(copy.policy_text(None))["Statement"][0]["Resource"] == copy.arn != MUSIC.arn
+    assert json.loads(copy.policy_text(None))["Statement"] == [copies.CLOSED, DENY]
 
 
-def test_an_unfinished_copy_is_guarded_under_its_own_name():
-    assert FILLED.name in copies.guarded_as(FILLED, SOURCE).policy_text(None)
+def test_any_policy_can_be_closed():
+    varying = DENY | {"Resource": MUSIC.arn.replace("Music", "${aws:username}*")}
+    source = MUSIC.changed(policies=(ResourcePolicy(json.dumps({"Statement": varying}), "7"),))
+
+    for guarded, kept in (source, [varying]), (MUSIC, []):
+        document = json.loads(copies.closed(FILLED, guarded).policy_text(None))
+        assert document["Statement"] == [copies.CLOSED, *kept]
 
 
 def test_a_source_is_kept_without_an_end_and_a_deleted_tables_copy_for_a_day_at_least():

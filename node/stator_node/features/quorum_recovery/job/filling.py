@@ -76,7 +76,7 @@ class Fillings:
         definition = overrides.definition(source, {"TargetTableName": name})
         caller = RestoringCaller("", self._account, region_of(source.arn))
         try:
-            guarded = partial(copies.guarded_as, source=source)
+            guarded = partial(copies.closed, source=source)
             return self._loader.begin(job, definition, caller, amend=guarded)
         except KeyRefused as error:
             raise ServiceUnavailable(error.reason) from None

@@ -225,10 +225,11 @@ class Recovering:
                 await asyncio.sleep(0)
 
     def _give_name(self, job: RecoveryJob, copy: PlannedCopy, filled: Table) -> None:
-        """In place, the source's policies and tags may have changed while it was copied."""
+        """A copy that takes its source's place gets the policies and tags that it has by now."""
         now, with_recovery = self._role.clock.now(), self._role.with_recovery
         present = self._living.source(copy["source_id"])
-        source = present or planned_part(self._jobs, job, copy["identifier"])[0]
+        planned = planned_part(self._jobs, job, copy["identifier"])[0]
+        source = present if present and copy["becomes"] == copy["name"] else planned
         table = copies.serving_copy(filled, source, copy["becomes"], copy["copy_id"], now)
         if not copy["serves"]:
             table = copies.kept_copy(table, source, now)
