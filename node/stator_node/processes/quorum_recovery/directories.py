@@ -120,7 +120,7 @@ async def _make_way(node: Path, sealed: Path) -> None:
         (place / REMOVED).mkdir(exist_ok=True)
         await _move(node, place / REMOVED / node.name)
         return
-    had_data = node_id_in(sealed) in (pod.name for pod in cluster_file.read(place).nodes.values())
+    had_data = node_id_in(sealed) in [pod.name for pod in cluster_file.read(place).nodes.values()]
     spare = node.with_name(f"{node.name}.spare-{plan_id_of(place)}")
     await _move(node if had_data else sealed, spare)
     logger.warning("two directories were meant for %s, so one is kept as %s", node, spare)
