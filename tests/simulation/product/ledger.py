@@ -96,6 +96,7 @@ class Recovery:
     pool: Any
     whole_until: float
     settings: dict[Any, Any]
+    is_of_one_instant: bool = False  # All survivors are on one node, which had all until then.
     lost: list[Any] = field(default_factory=list)  # nodes
     lost_at: float = inf
     sealed_at: float = inf

@@ -27,6 +27,8 @@ POOL = ("few steps", "pool", "no spare nodes", "no regions")
 REGIONS = ("few steps", "one process", "regions", "no three regions")
 LOSS = (*POOL, ">lose_two_copies", "no damaged survivor")
 OF_LOST_NODES = (*LOSS, "no copied volumes")
+OTHERS_MISSED = ("job", "backfill", "time to live", "undeletion")
+AMID_A_COMMIT = (*OF_LOST_NODES, "missed commit", *(f"no missed {it}" for it in OTHERS_MISSED))
 RECOVERED_WRONG = "a recovered table has a wrong item"
 RESENDING = ("one process", "no regions", "deduplication")
 MISSED_TABLES = (*POOL, "second gateway", ">miss_new_tables")
@@ -329,7 +331,7 @@ FIXES = {
     ),
     "recovery-ignores-unapplied-log": Fix(
         RECOVERED_WRONG,
-        (*OF_LOST_NODES, "missed unlocking"),
+        AMID_A_COMMIT,
         [("source/logs.py", 'if family in ("items", "transactions"):', "if False:")],
     ),
     "recovery-prefers-older-survivor": Fix(
@@ -339,7 +341,7 @@ FIXES = {
     ),
     "recovery-rolls-back-committed-lock": Fix(
         RECOVERED_WRONG,
-        (*OF_LOST_NODES, "missed unlocking", "two partitions"),
+        (*AMID_A_COMMIT, "two partitions"),
         [("source/replicas.py", "end) if committed else ():", "end) if False else ():")],
     ),
     "seal-is-not-durable": Fix(

@@ -6,7 +6,6 @@ from math import inf
 import orjson
 
 from simulation.machines.clocks import EPOCH_SECONDS
-from simulation.product.items import TWINS
 from simulation.product.judge import copies, history
 from simulation.product.judge.kept import settings_are_right
 from simulation.product.ledger import CLOCK_SECONDS, Kept, Period, Sighting
@@ -80,41 +79,43 @@ class Result:
         """They are those of one of its last moments, with all that was written after the loss."""
         await tables.until_active(new)
         run, table, found = self._run, old.table, await new.scan(ConsistentRead=True)
-        entry, faults = self._planned[old.table_id], run.faults
-        damaged = self._listed(table, "DamagedItems") if run.damage else set()
         values = dict.fromkeys(table.keys, "") | dict(table.schema.read(it)[:2] for it in found)
+        damaged = self._listed(table, "DamagedItems") if run.damage else set()
+        doubtful, shown = self._listed(table, "DoubtfulItems"), set(values.values())
         since = -inf if table.is_strong else run.now  # Its Region may apply late.
         seen = Sighting("a recovered table", old, {}, since, self._recovery.sealed_at)
         for key, value in values.items():
-            writes = self._writes_of(old, key, _kept_until(self._recovery, entry))
-            is_new = any(each.value == value for each in new.table.writes[key])
-            if not (is_new or key in damaged or history.could_show(seen, value, writes, faults)):
+            if key in damaged or any(each.value == value for each in new.table.writes[key]):
+                continue
+            committed = set() if key in doubtful else shown
+            writes = [self._as_owed(old, each, committed) for each in _writes_of(old, key)]
+            if not history.could_show(seen, value, writes, run.faults):
                 raise PromiseBroken(
                     f"a recovered table has a wrong item: {key} of {old} is {value!r}, {writes}"
                 )
-        listed = damaged | self._listed(table, "DoubtfulItems")
-        if old.region is table.home and table.has_whole_twins and listed.isdisjoint(TWINS):
-            twins_are_whole(table, values, _missing_since(entry))
         run.counts["recovered table judged"] += 1
         return found
 
-    def _writes_of(self, copy, key, kept_until):
-        """Return a key's writes. Those from that time until the loss count as unanswered."""
+    def _as_owed(self, copy, write, committed):
+        """Return a write as acknowledged if the result must have it, and otherwise as unanswered.
 
-        def is_owed(write):
-            arrived_at = max(write.ended, copy.opened_at)  # A fill may have brought it.
-            return arrived_at < kept_until or write.began > self._recovery.lost_at
+        A transaction is whole if any item shows it, unless the survivors may have no trace of it.
+        """
+        recovery, entry = self._recovery, self._planned[copy.table_id]
+        arrived_at = max(write.ended, copy.opened_at)  # A fill may have brought it.
+        if arrived_at < _kept_until(recovery, entry) or write.began > recovery.lost_at:
+            return write
+        has_trace = write.began < _missing_since(entry) or (
+            recovery.is_of_one_instant and entry["MissingSince"]
+        )
+        is_own = write.has_lock and write.region is copy.region and write.began > copy.opened_at
+        is_owed = is_own and write.value and write.value in committed and has_trace
+        return replace(write, ended=min(write.ended, recovery.sealed_at) if is_owed else inf)
 
-        former = [each.copy for each in self._run.kept if each.became is copy]
-        writes = [each for it in (*former, copy) for each in it.table.writes[key]]
-        return [each if is_owed(each) else replace(each, ended=inf) for each in writes]
 
-
-def twins_are_whole(table, values, missing_since):
-    """Only of a transaction that ran after the plan's time may the survivors have no trace."""
-    shown = [it for key in TWINS for it in table.writes[key] if it.value == values[key]]
-    if len({values[key] for key in TWINS}) > 1 and all(it.began < missing_since for it in shown):
-        raise PromiseBroken(f"a transaction is torn in a recovered table: {table.name}, {shown}")
+def _writes_of(copy, key):
+    former = [each.copy for each in copy.region.run.kept if each.became is copy]
+    return [each for it in (*former, copy) for each in it.table.writes[key]]
 
 
 def nothing_is_sent_unasked(run):

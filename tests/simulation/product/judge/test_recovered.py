@@ -9,13 +9,11 @@ import pytest
 from simulation.product.items import TWINS
 from simulation.product.judge import endings, history, recovered
 from simulation.product.judge.test_kept import Lying, as_administrator, edited, without_an_item
-from simulation.product.ledger import Table, Write
 from simulation.product.plan import Plan
 from simulation.product.run import Run, outcome_of, undisturbed
 from simulation.product.steps import access, backups, quorum, tables
 from simulation.product.stories import Plain
 from simulation.product.workload import insist
-from simulation.promise import PromiseBroken
 
 ENABLING = {}  # No lie, but the triggers are enabled behind the judge's back.
 
@@ -88,15 +86,3 @@ def test_the_same_run_passes_with_true_answers(tmp_path):
 
     assert (outcome.failure, outcome.counts["ended"]) == ("", 1)
     assert outcome.counts["recovered table judged"] and outcome.counts["Deny carried over"]
-
-
-def test_only_a_transaction_from_after_the_plans_time_may_be_torn():
-    table = Table("table1", None, None, [])
-    for key in TWINS:
-        table.writes[key] += Write("old", None, 1, 2), Write("new", None, 5)
-    torn = dict(zip(TWINS, ("old", "new"), strict=True))
-    recovered.twins_are_whole(table, torn, missing_since=4)
-    recovered.twins_are_whole(table, dict.fromkeys(TWINS, "old"), missing_since=6)
-
-    with pytest.raises(PromiseBroken, match="torn"):
-        recovered.twins_are_whole(table, torn, missing_since=6)

@@ -7,9 +7,8 @@ what happens while the survivor is down. A plan has each as a feature.
 import asyncio
 from functools import partial
 
-from simulation.product.items import TWINS
 from simulation.product.steps import backups, tables
-from simulation.product.workload import insist
+from simulation.product.workload import Request, insist
 from stator_core.engine.system_partition.records import SYSTEM_NAME
 
 LOOK_SECONDS, LOOKS_MAX = 0.002, 10_000
@@ -78,10 +77,15 @@ async def _end_of_a_kept_table(scene, pool):
     return SYSTEM_NAME if scene.maybe() else name, partial(take, kind)
 
 
-async def _end_of_a_transaction(scene, pool):
-    """It is answered, and the survivor goes down while its locks still stand."""
+async def _end_of_a_commit(scene, pool):
+    """The survivor has a write only in its log, or a transaction's decision beside its locks."""
+    run = scene.run
     copy = scene.copy(lambda it: it.region is pool is it.table.home and not it.table.is_strong)
-    await insist(scene.run, copy, scene.chance, "transact_write", [*TWINS, *copy.table.cold[:8]])
+    if scene.maybe():
+        await insist(run, copy, scene.chance, "batch_write", copy.table.cold[:8])
+    else:
+        run.start(Request(run, copy, scene.chance).attempt("transact_write", copy.table.cold[:8]))
+        await run.moments.next("commit", 0, seconds=1)
     return copy.table.name, partial(asyncio.sleep, scene.one_of((0, 0, 0.5)))
 
 
@@ -90,5 +94,5 @@ MISSED = {
     "missed backfill": _end_of_a_backfill,
     "missed time to live": _end_of_time_to_live,
     "missed undeletion": _end_of_a_kept_table,
-    "missed unlocking": _end_of_a_transaction,
+    "missed commit": _end_of_a_commit,
 }

@@ -53,7 +53,7 @@ def _about_to_miss(pool, survivors):
     if not (is_level and all(each.engine for each in pool.processes("node"))):
         return Recovery(pool, -inf, {})
     known = [*map(Kept.of, run.copies()), *run.kept]
-    return Recovery(pool, run.now, {each.copy: each for each in known})
+    return Recovery(pool, run.now, {each.copy: each for each in known}, len(survivors) == 1)
 
 
 async def _lose_nodes(scene, pool):
@@ -74,7 +74,7 @@ async def _lose_nodes(scene, pool):
         with run.harm("lose_node", lost):
             for each in lost:
                 each.lose()
-    run.note(f"{lost} are lost, and {behind} was behind")
+    run.note(f"{lost} are lost, and {behind} has all until {recovery.whole_until:.3f}")
     recovery.lost_at, recovery.lost = run.now, lost
     return recovery
 
