@@ -50,8 +50,9 @@ class Recovered(Run):
         self.counts["ended"] += 1
 
 
-async def acknowledged(*_):
-    return {}
+async def acknowledged(send, body):
+    """It takes the writes of clients and drops them. Those of a denied user have a condition."""
+    return await send() if "ConditionExpression" in body else {}
 
 
 OF_STREAMS = "GetRecords", "GetShardIterator", "DescribeStream"

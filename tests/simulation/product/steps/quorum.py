@@ -26,7 +26,7 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
 SNAPSHOT_WRITES = 10  # between the snapshots of two zones, so that they do not fit together
 CALM_SECONDS = 3.0
-CANCEL_SECONDS = (0, 0.3, 1, 3)
+CANCEL_SHARE, CANCEL_SECONDS = 0.3, (0, 0.3, 1, 3)
 WRITE_SECONDS = 0.3
 
 
@@ -125,6 +125,7 @@ class _Person:
     def __init__(self, scene, recovery):
         self._scene, self._run, self._recovery = scene, scene.run, recovery
         self._pool = recovery.pool  # or its successor
+        self._may_cancel = True
         self._taken = []  # the copies that the next result replaces
         self._served = []  # those of them that clients had
         self._owed = []  # those that the result must have
@@ -234,7 +235,8 @@ class _Person:
             await self._restart_sources(plan["PlanId"])
         for number in range(plan["Needs"]["Nodes"]):
             self._pool.add("node", f"z{number % 3 + 1}")
-        if scene.maybe(0.25):
+        if self._may_cancel and scene.maybe(CANCEL_SHARE):
+            self._may_cancel = False
             await asyncio.sleep(scene.one_of(CANCEL_SECONDS))
             with contextlib.suppress(Refused):  # Its result may serve already.
                 await ask(Action="CANCEL")
