@@ -19,14 +19,14 @@ def test_no_clock_and_no_number_of_starts_makes_a_volume_lack_its_own_marks():
 
 
 @pytest.mark.parametrize("starts", [[200], [200, 300, 400], [5]])
-def test_a_copy_is_rewound_until_its_loss_is_accepted(starts):
+def test_a_copy_stays_rewound(starts):
     history = COPY
     for now in starts:
         history = history.started(now)
     history = history.compared(LATER + 1)
 
     assert history.rewound_to == history.started(500).rewound().rewound_to == COPY.mark
-    assert history.accepted(starts[-1]).started(600).compared(LATER + 1).rewound_to is None
+    assert history.started(600).compared(LATER + 1).rewound_to == COPY.mark
 
 
 def test_a_copy_from_before_the_first_mark_is_of_an_unknown_time():

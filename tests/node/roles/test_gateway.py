@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.cli.commands import parse
+from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.usage.deltas import Sources
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
@@ -47,10 +48,12 @@ def test_a_request_passes_the_stages_in_their_order_whichever_was_added_first():
 def test_where_units_are_not_enforced_nothing_stands_before_the_router(is_on):
     role, router = gateway(*["--enforce-capacity"] * is_on), executor(None)
 
+    links = SimpleNamespace(hello=Hello("cluster", "gateway", "gateway", ""))
+
     async def story():
         for feature in Features().all:
             if type(feature).__name__ != "Access":
-                feature.cluster_gateway(role, SimpleNamespace(view=SimpleNamespace(links=None)))
+                feature.cluster_gateway(role, SimpleNamespace(view=SimpleNamespace(links=links)))
         role.assemble(router)
 
     virtual_time.run(story())

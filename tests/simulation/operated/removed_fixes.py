@@ -73,7 +73,7 @@ FIXES = {
         ("no own storage", ">reinstall"),
         ("tables/plan.py", "*_retaining(observed), *leaving", "DeleteTable(evidence), *leaving"),
         ("operator_api/table_specs.py", 'elif present.shown_status == "DELETING":', "else:"),
-        ("operator_api/table_specs.py", "if is_late and ", "if False and "),
+        ("operator_api/table_specs.py", "if (is_late or ", "if (False or "),
     ),
     "trigger-misses-changes-between-streams": _fix(
         "skipped",

@@ -15,7 +15,7 @@ from support.engine.lone_pod import on_lone_pod
 
 
 def register_anew(pod, folder):
-    pod.node.requests.register = lambda _: None  # The pod has its runner already.
+    pod.node.requests.register = pod.node.requests._handlers.update  # It has a runner already.
     return task_requests.register(pod.node, MemoryStore(), folder)
 
 
