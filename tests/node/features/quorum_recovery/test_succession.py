@@ -33,3 +33,14 @@ def test_it_says_that_it_waits_for_nodes_and_for_room(lone_survivor):
         await pool.until_state(plan_id, "RECOVERED")
 
     lone_survivor(story, POOL)
+
+
+def test_the_survivor_needs_no_room(lone_survivor):
+    async def story(pool):
+        pool.survivor.free_bytes = 1 << 30  # only its reserve
+
+        await pool.recover()
+
+        assert await pool.keys() == KEYS
+
+    lone_survivor(story, POOL)
