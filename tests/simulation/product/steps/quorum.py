@@ -26,7 +26,7 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 BEHIND_SECONDS = (0, 0.5, 3, 6, 12, 25)
 SNAPSHOT_WRITES = 10  # between the snapshots of two zones, so that they do not fit together
 CALM_SECONDS = 3.0
-CANCEL_SHARE, CANCEL_SECONDS = 0.3, (0, 0.3, 1, 3)
+CANCEL_SHARE, CANCEL_SECONDS = 0.3, (0, 0.3, 1, 10)
 WRITE_SECONDS = 0.3
 
 
@@ -237,7 +237,8 @@ class _Person:
             self._pool.add("node", f"z{number % 3 + 1}")
         if self._may_cancel and scene.maybe(CANCEL_SHARE):
             self._may_cancel = False
-            await asyncio.sleep(scene.one_of(CANCEL_SECONDS))
+            # A supervisor restarts as it follows the new pool.
+            await self._run.moments.next("restart", 0, seconds=scene.one_of(CANCEL_SECONDS))
             with contextlib.suppress(Refused):  # Its result may serve already.
                 await ask(Action="CANCEL")
         while (status := await ask())["State"] == "COPYING":
