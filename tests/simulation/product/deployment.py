@@ -227,14 +227,18 @@ class Region:
         self.keyless = []  # the copies whose keys were destroyed
         outside.make_keys_again()
         self._processes = []
-        features = run.plan.features
-        if "invariants" in features and "encryption" not in features:
-            self.observer = ClusterObserver()
-            self.observer.has_regions = True  # Restored items keep their timestamps too.
+        self.observe_anew()
         if predecessor:
             self._take_over()
         else:
             self._start_processes()
+
+    def observe_anew(self):
+        """Check Raft's invariants on the nodes that start from now on, as those of a new pool."""
+        features = self.run.plan.features
+        if "invariants" in features and "encryption" not in features:
+            self.observer = ClusterObserver()
+            self.observer.has_regions = True  # Restored items keep their timestamps too.
 
     def _take_over(self):
         self.predecessor.successor = self

@@ -109,6 +109,7 @@ async def _put_volumes_back(scene, pool):
     is_calm = run.is_calm_since(began - CALM_SECONDS, but=("lose_two_copies",))
     if not is_calm or pool.has_lost_a_copy or nodes != pool.processes("node"):
         return await _lose_nodes(scene, pool)
+    pool.observer = None  # Terms and logs go back with their volumes.
     with run.harm("crash_everything", pool.processes()):
         for each in pool.processes("gateway", "supervisor"):
             each.lose_disk()  # They would remember the newer volumes.
@@ -218,7 +219,9 @@ class _Person:
             status = await self._follow(plan, ask)
         run.counts[f"recovery of {plan['Scope']} {status['State']}"] += 1
         if status["State"] == "CANCELLED":
-            _remove(self._pool.processes("node") if self._pool.sources else ())
+            if self._pool.sources:
+                _remove(self._pool.processes("node"))
+                self._pool.observe_anew()
             return
         await self._judge(plan, status, heirs)
         while (status := await ask(Action="ACCEPT"))["State"] != "ACCEPTED":
