@@ -23,6 +23,7 @@ from stator_core.model.formats.transaction_format import (
     LOCK,
     Attempt,
     Decision,
+    Effect,
     Lock,
     read_decision,
     read_lock,
@@ -62,11 +63,13 @@ class Traces:
     """What the replicas show of the transactions that have to do with a source.
 
     `locks` are open. `written` are the items of commits that may be later than some source.
+    `undone` are locks that were rolled back, though a deposed leader may have logged a commit.
     """
 
     locks: list[Touched] = field(default_factory=list)
     written: list[Touched] = field(default_factory=list)
     decisions: list[Decision] = field(default_factory=list)
+    undone: list[Touched] = field(default_factory=list)
 
     def add_entry(
         self,
@@ -76,7 +79,7 @@ class Traces:
         of: Horizon,
         sought: Set[bytes],
     ) -> None:
-        """Add what the next entry of a log shows, and its decisions of the `sought` attempts.
+        """Add what the next entry of a log shows, and all that it shows of the `sought` attempts.
 
         `taken` has the locks that the log has taken so far, and not ended.
         """
@@ -86,15 +89,18 @@ class Traces:
                 continue
             if key.startswith(DECISION) and value is not None:
                 found = read_decision(key, value)
-                if any(of.ends_before(anchor, found.commit_time) for anchor in found.anchors):
+                is_late = any(of.ends_before(anchor, found.commit_time) for anchor in found.anchors)
+                if is_late or found.attempt_id in sought:
                     self._add_commit(key[len(DECISION) :][:ANCHOR_BYTES], found, items)
-                elif found.attempt_id in sought:
-                    self.decisions.append(found)
             elif key.startswith(LOCK) and value is not None:
                 taken[key] = read_lock(key, value)
-            elif (lock := taken.pop(key, None)) is not None and lock.item_key in items:
+            elif (lock := taken.pop(key, None)) is None:
+                continue
+            elif lock.item_key in items:
                 if of.ends_before(lock.attempt.primary, stamp):
                     self.written.append(touched_by(lock))
+            elif lock.attempt.id in sought and lock.effect in (Effect.PUT, Effect.DELETE):
+                self.undone.append(touched_by(lock))
 
     def _add_commit(self, primary: bytes, found: Decision, items: Set[bytes]) -> None:
         self.decisions.append(found)
@@ -103,12 +109,13 @@ class Traces:
 
     @property
     def attempt_ids(self) -> set[bytes]:
-        return {touched.attempt_id for touched in (*self.locks, *self.written)}
+        return {seen.attempt_id for seen in (*self.locks, *self.written, *self.decisions)}
 
     def to_json(self) -> Json:
         return {
             "locks": [[part.hex() for part in touched] for touched in self.locks],
             "written": [[part.hex() for part in touched] for touched in self.written],
+            "undone": [[part.hex() for part in touched] for touched in self.undone],
             "decisions": [
                 [found.attempt_id.hex(), found.commit_time, [each.hex() for each in found.anchors]]
                 for found in self.decisions
@@ -118,6 +125,7 @@ class Traces:
     def add_json(self, members: Json) -> None:
         self.locks += (Touched(*map(bytes.fromhex, parts)) for parts in members["locks"])
         self.written += (Touched(*map(bytes.fromhex, parts)) for parts in members["written"])
+        self.undone += (Touched(*map(bytes.fromhex, parts)) for parts in members["undone"])
         for attempt_id, commit_time, anchors in members["decisions"]:
             decoded = [bytes.fromhex(anchor) for anchor in anchors]
             self.decisions.append(Decision(bytes.fromhex(attempt_id), commit_time, decoded))
@@ -155,6 +163,7 @@ def resolve(traces: Traces, horizon: Horizon, answered: Mapping[bytes, int]) -> 
         if found.attempt_id in commits
         for anchor in _lacking_anchors(found, traces, horizon)
     ]
+    lacking += (touched for touched in traces.undone if touched.attempt_id in commits)
     torn = {touched.attempt_id for touched in lacking}
     seen = (*traces.locks, *traces.written)
     doubtful = [each for each in seen if each.attempt_id in torn or each.attempt_id not in times]

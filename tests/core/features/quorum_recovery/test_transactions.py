@@ -80,3 +80,20 @@ def test_a_decision_that_only_a_log_still_has_commits_a_lock():
     traces.locks.append(touched_by(lock_at(SECOND)))
 
     assert transactions.resolve(traces, horizon(), {}) == ([ID], [], [])
+
+
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_commit_of_a_deposed_leader_is_listed_if_another_table_rolled_it_back(is_written):
+    lock, decision = lock_at(HEALTHY), Decision(ID, COMMIT, [HEALTHY])
+    ended = [("items", lock.item_key, b"new")] * is_written + [stored.removal(LOCK + lock.item_key)]
+    log = [
+        (COMMIT - 1, [stored.lock_write(lock)]),
+        (COMMIT, [("items", FIRST + b"key", b"new"), stored.decision_write(FIRST, decision)]),
+        (COMMIT + 9, ended),
+    ]
+    sought = Traces(decisions=[decision]).attempt_ids
+
+    found = transactions.resolve(of_log(log, horizon(), sought), horizon(), {})
+
+    listed = [] if is_written else [FIRST + b"key", HEALTHY + b"key"]
+    assert [touched.key for touched in found.doubtful] == listed
