@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from stator_core import records
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
 from stator_core.engine.transactions.messages import step_body
 from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.quorum_recovery import (
@@ -84,6 +85,10 @@ async def fix(
         jobs.save_part(
             job, str(table.table.identifier), {"table": to_json(table.table), "sources": stored}
         )
+    if confirmed.scope is Scope.POOL:
+        held = sources.by_identifier(surveys)[SYSTEM_IDENTIFIER]
+        stored = [records.to_json(source) for source in sources.sources_of(SYSTEM_IDENTIFIER, held)]
+        jobs.save_part(job, str(SYSTEM_IDENTIFIER), {"sources": stored})
     doubtful = [
         listing.doubtful(by_identifier[identifier], touched)
         for touched in resolution.doubtful
@@ -101,6 +106,20 @@ async def fix(
     facts["copies"] = copied = [_planned_copy(table, confirmed.plan_id) for table in planned]
     facts["table_ids"] = [copy["filled_id"] for copy in copied]
     jobs.save(job)
+
+
+def overtaken(job: RecoveryJob, jobs: Jobs, surveys: Sequence[Survey]) -> str | None:
+    """Return the name of a source of which a returned node has more. Raises StorageFailed."""
+    names = {copy["identifier"]: copy["name"] for copy in job.facts["copies"] or ()}
+    if recovery_of(job).scope is Scope.POOL:  # The control store stands for all unknown tables.
+        names[SYSTEM_IDENTIFIER] = SYSTEM_NAME
+    held = sources.by_identifier(surveys)
+    for identifier, name in names.items():
+        stored = jobs.part(job, str(identifier))["sources"]
+        read = [records.from_json(Source, source) for source in stored]
+        if sources.has_later_writes(sources.sources_of(identifier, held[identifier]), read):
+            return name
+    return None
 
 
 def _table_plans(

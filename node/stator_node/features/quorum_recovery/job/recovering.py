@@ -17,7 +17,7 @@ from typing import Final
 
 from stator_core import records
 from stator_core.errors import DynamoDBError, ServiceUnavailable
-from stator_core.features.quorum_recovery import copies, sources
+from stator_core.features.quorum_recovery import copies
 from stator_core.features.quorum_recovery.recovery import Scope, Seal
 from stator_core.model.evidence.purges import purge_requested
 from stator_core.model.formats.object_format import NotRestorable
@@ -156,11 +156,9 @@ class Recovering:
 
     async def _make_final(self, job: RecoveryJob) -> None:
         confirmed, reach = recovery_of(job), self._reach()
-        held = sources.by_identifier(await planning.sealed_surveys(reach, confirmed))
-        for copy in job.facts["copies"] or ():
-            now = sources.sources_of(copy["identifier"], held[copy["identifier"]])
-            if sources.has_later_writes(now, planned_part(self._jobs, job, copy["identifier"])[1]):
-                raise NotRestorable(RETURNED.format(copy["name"]))
+        surveys = await planning.sealed_surveys(reach, confirmed)
+        if name := planning.overtaken(job, self._jobs, surveys):
+            raise NotRestorable(RETURNED.format(name))
         for node_id in confirmed.source_nodes:
             stored = await reach.store(node_id, replace(confirmed, seal=Seal.FINAL))
             if stored.seal is not Seal.FINAL:

@@ -37,6 +37,26 @@ def test_a_node_that_returns_with_later_writes_stops_the_copy_from_serving(follo
     follow(story, TABLES)
 
 
+def test_so_do_nodes_that_return_with_a_table_which_the_survivor_has_missed(follow):
+    async def story(pool):
+        await pool.create()
+        await asyncio.sleep(2)
+        with pool.missed_by_the_survivor_of("Music") as survivor:
+            await pool.create("Later")
+            lost = pool.holders("Music")
+        plan_id = await pool.confirm()
+        for process in pool.region.processes("gateway", "supervisor"):
+            process.may_end = True
+        await pool.until_held(f"stator-recovery.{plan_id}.1")
+        pool.bring_back(lost)
+        with survivor.down():
+            await asyncio.sleep(5)
+
+        await pool.until_state(plan_id, "FAILED", "returned with later writes of stator:system")
+
+    follow(story, POOL)
+
+
 def test_a_kept_table_comes_along_and_can_be_undeleted(follow):
     async def story(pool):
         await pool.create(**INDEXED)
