@@ -74,8 +74,11 @@ class Recover:
 
 @contextlib.contextmanager
 def kept_running(*processes):
-    """Start each again when it ends for a later incarnation, as systemd or a kubelet would."""
-    ended = threading.Event()
+    """Start each again when it ends for a later incarnation, as systemd or a kubelet would.
+
+    The context lasts until all are ready again, since a gateway ends only after the command has.
+    """
+    ended, restarted = threading.Event(), set()
 
     def keep(process):
         while not ended.wait(0.1):
@@ -83,12 +86,15 @@ def kept_running(*processes):
                 assert "Traceback" not in process.written, process.written
                 process.kill()
                 process.start()
+                restarted.add(process)
 
     keepers = [threading.Thread(target=keep, args=(process,)) for process in processes]
     for keeper in keepers:
         keeper.start()
     try:
         yield
+        until(lambda: len(restarted) == len(processes), "their restarts")
+        until(lambda: all(process.health("/ready") == 200 for process in processes), "readiness")
     finally:
         ended.set()
         for keeper in keepers:
@@ -129,6 +135,4 @@ class PodsWithSpares(separate.Pods):
             confirmation = f"--confirm={recover.confirm()}"
             self.start_spares()
             recover(confirmation)
-            for process in running:
-                until(lambda it=process: it.health("/ready") == 200, "the gateway")
-            return recover.ask(confirmation)
+        return recover.ask(confirmation)

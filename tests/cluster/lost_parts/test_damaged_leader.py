@@ -86,7 +86,6 @@ def test_the_outdated_replica_stays_whole(damage, size, is_encrypted, tmp_path, 
             plan_id = recover.confirm()
             pool.start(spares)
             recover(f"--confirm={plan_id}")
-            gateway.wait_until_ready()
         found = pool.api("Scan", TableName="Music", ConsistentRead=True)["Items"]
         assert sorted(found, key=lambda it: int(it["pk"]["S"])) == [
             item(number, size) for number in range(HELD)

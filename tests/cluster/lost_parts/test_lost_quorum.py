@@ -238,7 +238,7 @@ def test_a_survivor_is_unchanged_by_kills_a_cancellation_and_a_repetition(start_
 
 
 @pytest.mark.thorough
-def test_without_room_it_waits_and_after_a_cancellation_the_lost_nodes_can_return(start_zones):
+def test_without_room_it_waits_and_a_cancellation_keeps_lost_nodes_that_returned(start_zones):
     zones = start_zones()
     api, recover = Api(lambda: zones.url), Recover(f"--folder={zones.data}")
     table = create_music(api)
@@ -249,14 +249,15 @@ def test_without_room_it_waits_and_after_a_cancellation_the_lost_nodes_can_retur
     plan_id = recover.confirm()
     message = lambda: recover.ask(f"--confirm={plan_id}").get("Message", "")
     until(lambda: places_of(zones) and "too little room" in message(), "the message")
-
-    recover(f"--cancel={plan_id}")
-
-    until(lambda: not places_of(zones), "the move back")
-    assert zones.stop() == 0 and "Traceback" not in zones.written
+    assert zones.stop() == 0
     put_back(zones, *LOST)
     zones.command.pop()
     zones.start()
+
+    recover(f"--cancel={plan_id}")
+
+    until(lambda: zones.written.count("Stator is ready") == 2, "the next opening")
+    assert f"sealed-{plan_id}" not in places_of(zones) and "Traceback" not in zones.written
     api("PutItem", Item=item_of("after"), **MUSIC)
     assert keys_of(api.client()) == ["after", "before"]
     assert api("DescribeTable", **MUSIC)["Table"]["TableId"] == table["TableId"]

@@ -30,8 +30,8 @@ def test_it_serves_and_both_lost_directories_stay_excluded(release, name, tmp_pa
         server = pool.server
 
         answers.assert_answered_alike(server, expected["exchanges"])
-        recoveries = pool.steering.status()["recoveries"]
-        assert answers.cut_to(expected["recoveries"], recoveries) == expected["recoveries"] != []
+        assert expected["recoveries"]
+        assert pool.steering.status()["recoveries"] == []  # None waits to be accepted.
 
         assert pool.pods.nodes[UNAWARE].stop() == 0
         shutil.rmtree(pool.node_folder(UNAWARE))
