@@ -28,6 +28,7 @@ pytestmark = pytest.mark.timeout(400)
 
 SURVIVOR, *LOST = ZONES
 MUSIC = {"TableName": "Music"}
+ENCRYPTED_META = b"\xff" * 8  # There an encrypted directory keeps that family.
 OWN_KEY = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/music"}
 
 
@@ -177,12 +178,12 @@ def test_clients_go_on_with_their_address_keys_policies_and_backups(start_zones,
 
 
 def entries_of(folder):
-    """All that a stopped node stores, but for the family of its seal, and its clock's record."""
+    """All that a stopped node stores, but for the family "meta", which has its seal."""
     with closing(RocksItemStore(folder / "rocksdb", create=False, read_only=True)) as store:
         entries = {name: list(store.cursor(name, b"", b"\xff" * 64)) for name in FAMILIES}
     assert entries["items"] and entries["log"]
     del entries["meta"]
-    entries["transactions"] = [it for it in entries["transactions"] if b"clock/" not in it[0]]
+    entries["transactions"] = [it for it in entries["transactions"] if it[0] < ENCRYPTED_META]
     return entries
 
 

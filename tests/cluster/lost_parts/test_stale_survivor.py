@@ -32,9 +32,9 @@ class FiveNodes(PodsWithSpares):
         self.client = separate.client_of(self.gateway)
         separate.create_music(self.client)
 
-    def start_node(self, zone, *options):
+    def start_node(self, zone, *options, awaited="/started"):
         options += (*self.archive, "--ttl-round-seconds=1")
-        return super().start_node(zone, *options, awaited="/started")
+        return super().start_node(zone, *options, awaited=awaited)
 
     def holders(self, table):
         folder = f"--folder={self._folder / 'steering'}"
