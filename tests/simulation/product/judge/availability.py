@@ -131,8 +131,6 @@ def _explains(name, fault, request, victims, needs_regions):
             fits = status == 503 and KEY_FAILS in text and fault.table in request.tables
         case "longest as JSON":  # One such write with its change record reaches a bound.
             fits, seconds_after = victims and status == 503 and "wait for a disk" in text, 0.0
-        case "lost table":  # until its recovery has ended
-            fits = victims and fault.table in request.tables
         case "audit_outage":
             fits = status == 503 and "cannot be put on record" in text
         case "cut_regions":
