@@ -176,14 +176,11 @@ class Parts:
             *(each.for_each_pool for each in self.features),
         )
         self.each_pool = EachPool(self.api, settings.namespaces, doings)
-        self.resync = Resync(
-            self.api,
-            tuple(reconciles),
-            settings.namespaces,
-            self.queue.look,
-            self.freshness,
-            settings.resync_seconds,
-        )
+        self.resync = self._resync_of(tuple(reconciles))
+
+    def _resync_of(self, kinds: tuple[str, ...]) -> Resync:
+        namespaces, seconds = self.settings.namespaces, self.settings.resync_seconds
+        return Resync(self.api, kinds, namespaces, self.queue.look, self.freshness, seconds)
 
     def loops(self) -> tuple[Awaitable[None], ...]:
         """Return all that runs under the Lease, except for the watches."""

@@ -239,33 +239,6 @@ def test_a_survivor_is_unchanged_by_kills_a_cancellation_and_a_repetition(start_
 
 
 @pytest.mark.thorough
-def test_without_room_it_waits_and_a_cancellation_keeps_lost_nodes_that_returned(start_zones):
-    zones = start_zones()
-    api, recover = Api(lambda: zones.url), Recover(f"--folder={zones.data}")
-    table = create_music(api)
-    api("PutItem", Item=item_of("before"), **MUSIC)
-    take_two_folders_away(zones)
-    zones.command.append("--disk-reserve=100000Gi")
-    zones.start_until("see `stator recover")
-    plan_id = recover.confirm()
-    message = lambda: recover.ask(f"--confirm={plan_id}").get("Message", "")
-    until(lambda: places_of(zones) and "too little room" in message(), "the message")
-    assert zones.stop() == 0
-    put_back(zones, *LOST)
-    zones.command.pop()
-    zones.start()
-
-    recover(f"--cancel={plan_id}")
-
-    until(lambda: zones.written.count("Stator is ready") == 2, "the next opening")
-    assert f"sealed-{plan_id}" not in places_of(zones) and "Traceback" not in zones.written
-    api("PutItem", Item=item_of("after"), **MUSIC)
-    assert keys_of(api.client()) == ["after", "before"]
-    assert api("DescribeTable", **MUSIC)["Table"]["TableId"] == table["TableId"]
-    zones.wait_until_whole()
-
-
-@pytest.mark.thorough
 def test_a_missing_key_is_named_and_the_recovery_waits_for_it(start_zones, tmp_path):
     own = key_file(tmp_path / "key.music")
     zones = start_zones(f"--encryption-key={key_file(tmp_path / 'key')}")

@@ -155,6 +155,7 @@ GUARDED = {
             *("atomic_files", "folder_staging", "kept_files", "still_view", "worker_walks"),
             *("task_requests reader_of", "encryption/purge", "vectors/graph_files"),
             *("processes/in_memory", "processes/table_seeds"),
+            "quorum_recovery/directories _put_back",
         ),
     ),
     "expiry": Guarded(r"by_service=(?!by_service$).*", ("expiry_sweep _expire",)),

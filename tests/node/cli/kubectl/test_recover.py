@@ -3,7 +3,7 @@
 import io
 import json
 import time
-from unittest.mock import Mock
+from types import SimpleNamespace
 
 import pytest
 
@@ -76,7 +76,8 @@ def test_a_copy_is_followed_in_another_pod_when_the_first_has_gone(told, tmp_pat
             [NEW], json.dumps(status | {"State": "FAILED", "Message": "as the new pod says"})
         )
 
-    monkeypatch.setattr(dialogue, "time", Mock(sleep=lose_survivor, monotonic=time.monotonic))
+    clock = SimpleNamespace(sleep=lose_survivor, monotonic=time.monotonic)
+    monkeypatch.setattr(dialogue, "time", clock)
 
     with pytest.raises(KubectlFailed, match="as the new pod says"):
         run(told, "--confirm=id")

@@ -1,0 +1,44 @@
+"""`stator local --zones 3` waits for room, and a cancellation keeps directories that are back."""
+
+import pytest
+
+from cluster.lost_parts import test_lost_quorum as losing
+from cluster.lost_parts.test_lost_quorum import LOST, MUSIC, SURVIVOR
+from cluster.recoveries import Recover
+from cluster.zoned_pool import Api, until
+from simulation.quorum_recovery.recovery_world import item_of
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
+start_zones = losing.start_zones
+
+
+def test_without_room_it_waits_and_a_cancellation_keeps_lost_nodes_that_returned(start_zones):
+    zones = start_zones()
+    api, recover = Api(lambda: zones.url), Recover(f"--folder={zones.data}")
+    table = losing.create_music(api)
+    api("PutItem", Item=item_of("before"), **MUSIC)
+    zones.wait_until_whole()
+    with zones.held_down(SURVIVOR):
+        api("PutItem", Item=item_of("missed"), **MUSIC)
+        zones.end()
+    for zone in LOST:
+        zones.node_folder(zone).rename(zones.folder / zone)
+    zones.command.append("--disk-reserve=100000Gi")
+    zones.start_until("see `stator recover")
+    plan_id = recover.confirm()
+    message = lambda: recover.ask(f"--confirm={plan_id}").get("Message", "")
+    until(lambda: losing.places_of(zones) and "too little room" in message(), "the message")
+    assert zones.stop() == 0
+    losing.put_back(zones, *LOST)
+    zones.command.pop()
+    zones.start()
+    until(lambda: plan_id in str(recover.ask()["Recoveries"]), "the sealed node")
+
+    recover(f"--cancel={plan_id}")
+
+    until(lambda: zones.written.count("Stator is ready") == 2, "the next opening")
+    assert f"sealed-{plan_id}" not in losing.places_of(zones) and "Traceback" not in zones.written
+    api("PutItem", Item=item_of("after"), **MUSIC)
+    assert losing.keys_of(api.client()) == ["after", "before", "missed"]
+    assert api("DescribeTable", **MUSIC)["Table"]["TableId"] == table["TableId"]
+    zones.wait_until_whole()
