@@ -17,8 +17,10 @@ from cluster.recoveries import Recover, stator
 from cluster.zoned_pool import Api, key_file, until
 from cluster.zones import ZONES, Zones
 from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
+from stator_core.model.formats.transaction_format import KINDS
 from stator_core.times import time_text
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.interfaces import FAMILIES
 from support.access.audits import records_in
 from support.blackbox import Connection, surely, wait_for, wait_until_active
@@ -28,7 +30,6 @@ pytestmark = pytest.mark.timeout(400)
 
 SURVIVOR, *LOST = ZONES
 MUSIC = {"TableName": "Music"}
-ENCRYPTED_META = b"\xff" * 8  # There an encrypted directory keeps that family.
 OWN_KEY = {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/music"}
 
 
@@ -182,8 +183,9 @@ def entries_of(folder):
     with closing(RocksItemStore(folder / "rocksdb", create=False, read_only=True)) as store:
         entries = {name: list(store.cursor(name, b"", b"\xff" * 64)) for name in FAMILIES}
     assert entries["items"] and entries["log"]
-    del entries["meta"]
-    entries["transactions"] = [it for it in entries["transactions"] if it[0] < ENCRYPTED_META]
+    del entries["meta"]  # It shares its column with transactions.
+    kinds = tuple(ENCRYPTED + kind for kind in KINDS)
+    entries["transactions"] = [it for it in entries["transactions"] if it[0].startswith(kinds)]
     return entries
 
 
