@@ -92,7 +92,7 @@ bench-bulk-put: setup ## a bulk put compared with BatchWriteItem, and under a ra
 bench-large-restore: setup ## 5 GB from the archive and from a bucket, and a tenth of it: an hour and 30 GB of disk (OPTIONS="--megabytes 300")
 	PYTHONPATH=benchmarks $(BIN)/python -m features.large_restore $(OPTIONS)
 
-bench-recovery: setup ## 2 GB from one survivor, compared with a restore: 20 minutes and 25 GB of disk (OPTIONS="--megabytes 50")
+bench-recovery: setup ## 2 GB from one survivor, compared with a restore: half an hour and 25 GB of disk (OPTIONS="--megabytes 50")
 	PYTHONPATH=benchmarks $(BIN)/python -m features.quorum_recovery $(OPTIONS)
 
 bench-moves: setup ## a lost volume is rebuilt, at 500 MB and 5 GB: half an hour and 25 GB of disk (OPTIONS="--megabytes 300")

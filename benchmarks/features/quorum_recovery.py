@@ -75,7 +75,7 @@ def main() -> None:
             plan_id = planned(server)
             recovering = timed("recovery", server, partial(recover, plan_id))
             doubtful = command(server, f"--confirm={plan_id}")["DoubtfulItems"]
-            compare(server, count, [each["Key"]["id"] for each in doubtful])
+            compare(server, count, [orjson.loads(item["Key"])["id"] for item in doubtful])
     print(f"All {count:,} items are as they should be; {len(doubtful)} are listed as doubtful.")
     print(f"A recovery takes {recovering / restoring:.2f} times a restore (aim: {RATIO_MAX}).")
 
