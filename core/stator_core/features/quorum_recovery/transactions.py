@@ -109,7 +109,8 @@ class Traces:
 
     @property
     def attempt_ids(self) -> set[bytes]:
-        return {seen.attempt_id for seen in (*self.locks, *self.written, *self.decisions)}
+        decided = {found.attempt_id for found in self.decisions}
+        return decided | {touched.attempt_id for touched in (*self.locks, *self.written)}
 
     def to_json(self) -> Json:
         return {

@@ -61,3 +61,20 @@ def test_three_rewound_volumes_are_read_from_the_newest(follow):
         assert (await pool.ask("ListTables"))["TableNames"] == ["Music"]
 
     follow(story, POOL)
+
+
+def test_the_plan_counts_the_items_of_a_replica_that_starts_sealed_and_is_not_measured(follow):
+    async def story(pool):
+        await pool.create()
+        for number in range(20):
+            await pool.ask("PutItem", "Music", Item=item_of(str(number)) | {"a": {"S": "a" * 5000}})
+        survivor, *lost = pool.holders("Music")
+        pool.lose(lost)
+        await pool.confirm(zones=())
+        survivor.crash()
+
+        (table,) = (await pool.planned())["Tables"]
+
+        assert table["Bytes"] > 19 * 5000
+
+    follow(story, POOL)
