@@ -54,6 +54,8 @@ def obstacles(planned: Plan) -> Iterator[str]:
         yield "No node that answers has a replica. Start the older nodes, or repair the network."
     elif planned.scope is Scope.NONE:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
+        if rewound := [survey.node_id for survey in planned.surveys if survey.is_rewound]:
+            yield f"The volumes of {some(rewound)} were put back from copies: give them empty ones."
     else:
         yield from _nodes_that_run(planned)
         yield from _of_pool(planned) if planned.scope is Scope.POOL else _of_tables(planned)

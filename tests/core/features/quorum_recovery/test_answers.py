@@ -67,3 +67,12 @@ def test_a_status_is_the_supervisors_unless_the_seals_know_better(seal, told, ag
     status = answers.statuses([node])["plan"]
 
     assert (status["State"], status.get("Message")) == (state, message)
+
+
+def test_one_rewound_volume_is_to_be_replaced_and_not_recovered_from():
+    old, *sound = surveys(*system_on("abc"), *map(replica, "abc"))
+    planned = plan([replace(old, is_rewound=True), *sound], accepts_empty=False)
+
+    refusal, advice = answers.obstacles(planned)
+
+    assert "none needs recovery" in refusal and "of a were put back" in advice

@@ -64,8 +64,6 @@ def test_one_old_volume_is_named_and_replaced_while_the_others_serve(pool):
     pool.put("third")
     (problem,) = pool_problems(pool.clients["c1"].view)
     assert (problem.cause, problem.node_id) == ("VolumeRewound", "n1.1")
-    plan = pool.plan()
-    assert plan["Obstacles"] and "give these empty volumes" in plan["Warnings"][0]
     pool.replace_volumes("n1")
     assert pool.scan() == ["first", "second", "third"]
 
