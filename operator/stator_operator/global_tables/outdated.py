@@ -10,7 +10,7 @@ import re
 from typing import Final
 
 from stator_operator.backups.outcome import Blocked
-from stator_operator.global_tables.plan import has_to_leave, is_member
+from stator_operator.global_tables.request import has_to_leave, is_member
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import GROUP
 

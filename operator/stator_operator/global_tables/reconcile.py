@@ -9,7 +9,14 @@ from __future__ import annotations
 from stator_operator.backups.context import ReconcileContext
 from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import Blocked, Outcome
-from stator_operator.global_tables import outdated, plan
+from stator_operator.global_tables import outdated, status
+from stator_operator.global_tables.request import (
+    FINALIZER,
+    has_to_leave,
+    is_strong,
+    replicas_request,
+    speaker_of,
+)
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.supervisor_client import path_of
 from stator_operator.tables.object import supervisor_entry
@@ -29,19 +36,19 @@ class GlobalTableReconcile(ObjectReconcile):
         except Blocked as held:
             if not (is_ending(body) and held.reason in _LETS_GO):
                 raise
-        await context.set_finalizer(body, plan.FINALIZER, holds=False)
+        await context.set_finalizer(body, FINALIZER, holds=False)
         return None
 
     def blocked(self, held: Blocked) -> Outcome:
-        return plan.blocked(held)
+        return status.blocked(held)
 
 
 async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     """Send the spec, and return the outcome, or None if the object may go. Raises Blocked."""
-    if is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
+    if is_ending(body) and FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
     may_be_renamed = context.observer.sole.may_be_renamed(body)
-    speaker = plan.speaker(body, await context.observer.sole.namesakes(body))
+    speaker = speaker_of(body, await context.observer.sole.namesakes(body))
     if speaker != body["metadata"]["name"]:
         raise Blocked("NameInUse", f"GlobalTable {speaker} has this tableName: delete one of them")
     pool = await _pool_of(context, body)
@@ -50,21 +57,21 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     if "region" not in spec:
         raise Blocked("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
     own = spec["region"]["name"]
-    request = plan.request(body, own)
+    request = replicas_request(body, own)
     if (team := context.team(its_pool)) is not None:
         if is_ending(body):  # It can leave by the endpoints that the pool already has.
             request["Regions"] = [each | {"Endpoint": ""} for each in request["Regions"]]
         else:
             team.check_regions(it for it in body["spec"]["regions"] if not it.get("givenUp"))
-    await context.set_finalizer(body, plan.FINALIZER, holds=True)
-    if may_be_renamed and not plan.is_strong(body):
+    await context.set_finalizer(body, FINALIZER, holds=True)
+    if may_be_renamed and not is_strong(body):
         text = "the Region leaves in a few seconds, unless another GlobalTable names the table"
         return Blocked("Postponed", text, passes=True).outcome()
     await _record(context, body, pool, own, request)
     table = await context.ask(pool, "PUT", "/v1/replicas", request)
-    if is_ending(body) and not plan.has_to_leave(table):
+    if is_ending(body) and not has_to_leave(table):
         return None
-    return plan.outcome(body, pool, own, table)
+    return status.outcome(body, pool, own, table)
 
 
 async def _record(
@@ -79,7 +86,7 @@ async def _record(
         table = await context.ask(pool, "PUT", "/v1/replicas", request | {"DryRun": True})
         if removed := outdated.removed_regions(request, own, table):
             if is_ending(body):
-                await context.set_finalizer(body, plan.FINALIZER, holds=False)
+                await context.set_finalizer(body, FINALIZER, holds=False)
             raise outdated.refusal(body, removed)
     if not is_ending(body):
         await context.observer.records.annotate(body, outdated.SENT_ANNOTATION, version)

@@ -16,7 +16,7 @@ from simulation.operated.people import Data
 from simulation.product.client import Failed
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator import naming
-from stator_operator.global_tables import plan as global_tables
+from stator_operator.global_tables.request import replicas_request
 from stator_operator.kubernetes.kinds import has_labels, is_ending
 from stator_operator.pools.supervisor_client import SupervisorAddress
 from stator_operator.resources.custom_resource import API_VERSION
@@ -88,7 +88,7 @@ async def _join_regions(run, chance):
     run.people.create(body)
     wanted = desired_body(table.spec | {"billingMode": "PAY_PER_REQUEST"})
     await run.client.call(run.abroad, "CreateTable", **wanted)
-    wanted = global_tables.request(body, manifests.US)
+    wanted = replicas_request(body, manifests.US)
     address = SupervisorAddress(run.abroad.processes("supervisor")[0].host, manifests.US)
     await run.operator.ask(address, "PUT", "/v1/replicas", wanted, seconds=5)
 

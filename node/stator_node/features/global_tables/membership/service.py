@@ -31,6 +31,7 @@ from stator_node.features.global_tables.membership.legacy_operations import Lega
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
+from stator_node.features.global_tables.membership.status import ReplicationStatus
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
 from stator_node.interfaces import ApiOperation, Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
@@ -49,7 +50,8 @@ class GlobalTables:
         self._controller = Controller(context, self._tasks)
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
-        own = StatorOperations(context, self._specs, self._changes, self._strong, self._controller)
+        self._status = ReplicationStatus(context, self._specs, self._strong, self._controller)
+        own = StatorOperations(context, self._specs, self._changes, self._strong, self._status)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member

@@ -24,31 +24,25 @@ from stator_core.errors import ValidationException
 from stator_core.features.global_tables import region_health
 from stator_core.features.global_tables.membership import incomplete, membership, separation, strong
 from stator_core.json_types import Members
-from stator_core.model.replicas import settings
-from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import INCOMPLETE, NOT_DELETED, marked
-from stator_core.model.tables.encryption import without_key
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, STRING_LIST, List, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_core.requests.tables.replica_updates import NOT_THREE
-from stator_node.features.global_tables.membership import advice, strong_tables
+from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import (
-    Contact,
-    Link,
     Operation,
-    Problem,
     RegionsContext,
     new_key,
     peer_of,
     with_peers,
 )
-from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
+from stator_node.features.global_tables.membership.status import ReplicationStatus
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
-from stator_node.features.global_tables.replication.progress import EXPIRY_WAITS
 
 SHAPE = Structure(
     "Replication",
@@ -70,7 +64,6 @@ SPEC = Structure(
     },
 )
 ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE", "EVACUATE", "READMIT", "MERGE", "DISMISS_LOSS")
-STALLED_SECONDS = 5.0
 
 
 class StatorOperations:
@@ -80,13 +73,13 @@ class StatorOperations:
         specs: GlobalTableSpecs,
         replicas: ReplicaChanges,
         changes: StrongChanges,
-        controller: Controller,
+        status: ReplicationStatus,
     ) -> None:
         self._replicas = replicas
         self._strong = changes
         self._context = context
         self._specs = specs
-        self._controller = controller
+        self._status = status
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -108,7 +101,7 @@ class StatorOperations:
             raise ValidationException(f"Regions are at most {most}, each with a Name of its own")
         is_strong = _is_strong(body, regions, context.region)
         if body.get("DryRun"):
-            return self._table(name)
+            return self._status.of_table(name)
         context.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
         given_up, ends = body.get("GivenUp", ()), body.get("Ends")
         desired = [each for each in regions if each not in given_up]
@@ -116,7 +109,7 @@ class StatorOperations:
         is_whole = is_strong and stays and len(desired) == 3 and not ends
         self._strong.put(name, desired if is_whole else [], body.get("Witness"))
         if name not in context.tables:
-            return self._table(name)
+            return self._status.of_table(name)
         if (table := separation.limited_to(context.tables[name], desired)) != context.tables[name]:
             context.life.save(table)
         joins = stays and not is_strong
@@ -144,12 +137,12 @@ class StatorOperations:
             elif not stays and agreement.me.state < State.ACTIVE and not agreement.me.source:
                 strong.withdraw(agreement)
             context.save(table, agreement)
-        return self._table(name)
+        return self._status.of_table(name)
 
     async def _describe(self, body: Members) -> Members:
         check(body, SHAPE)
-        names = [read_table_name(body)] if "TableName" in body else self._of_interest()
-        return self._answer(names)
+        names = [read_table_name(body)] if "TableName" in body else self._status.of_interest()
+        return self._status.of_tables(names)
 
     async def _conflicts(self, body: Members) -> Members:
         check(body, SHAPE)
@@ -200,7 +193,7 @@ class StatorOperations:
         if not changed:
             subject = f"Table {named} has no" if named else "No table has a"
             raise ValidationException(f"{subject} replica in {region or 'another Region'}")
-        return self._answer(changed)
+        return self._status.of_tables(changed)
 
     async def _merge(self, name: str, region: str, body: Members) -> Members:
         if not body.get("AcceptLoss"):
@@ -210,7 +203,7 @@ class StatorOperations:
                 f"comes back. To merge table {name} all the same, add --accept-loss."
             )
         await self._replicas.merge(name, region)
-        return self._answer([name])
+        return self._status.of_tables([name])
 
     def _dismiss_loss(self, table: Table) -> Members:
         context, agreement = self._context, Agreement.of(table)
@@ -225,7 +218,7 @@ class StatorOperations:
             context.save(table, agreement)
         else:
             context.life.save(table)
-        return self._answer([table.name])
+        return self._status.of_tables([table.name])
 
     def _evacuate(self, body: Members, region: str, *, is_evacuated: bool) -> Members:
         """Evacuate or readmit a Region.
@@ -245,82 +238,7 @@ class StatorOperations:
                 changed.append((table, agreement))
         if not changed:
             raise ValidationException(f"No table has a replica in {region}")
-        return self._answer([context.save(*each).name for each in changed])
-
-    def _of_interest(self) -> list[str]:
-        return [
-            name
-            for name, table in self._context.tables.items()
-            if table.replication
-            or advice.of_table(table, self._context.region)
-            or advice.separated(table)
-            or self._specs.regions(name)
-            or name in self._strong.specs
-            or table.table_id in self._context.failures
-            or table.table_id in self._context.dropped
-        ]
-
-    def _answer(self, names: list[str]) -> Members:
-        return {"Region": self._context.region, "Tables": [*map(self._table, sorted(names))]}
-
-    def _table(self, name: str) -> Members:
-        table = self._context.tables.get(name)
-        if table is None or (table.strong and table.status == "DELETING"):
-            return {"TableName": name, "State": "ABSENT", "Regions": []}
-        agreement, problem = Agreement.of(table), None
-        context, more = self._context, {}
-        if agreement:
-            problem = self._specs.refusal(table) or self._controller.problems.get(table.table_id)
-            if table.strong:
-                more = strong_tables.shown(context, agreement)
-                problem = strong_tables.problem_of(context, agreement) or problem
-        else:
-            problem = context.failures.get(table.table_id)
-        problem = problem or advice.of_table(table, context.region)
-        problem = problem or self._strong.trouble(name, context.region)
-        if not self._specs.missing(name):  # Each of those has its own reason.
-            problem = problem or context.dropped.get(table.table_id) or advice.separated(table)
-        others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
-        regions = [
-            self._region(table, each, agreement.in_region(each) if agreement else None)
-            for each in (*others, *self._specs.missing(name), *self._strong.missing(name))
-        ]
-        if agreement and (evacuated := region_health.evacuated_regions(table, agreement)):
-            more["EvacuatedRegions"] = evacuated
-        state = _state(agreement.me) if agreement else "PLAIN"
-        return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(problem)}
-
-    def _region(self, table: Table, region: str, member: Member | None) -> Members:
-        context, peer = self._context, peer_of(table, region)
-        contact = context.contacts.get(region) or Contact()
-        link = context.links[member.key] if member else Link()
-        shown: Members = {
-            "Name": region,
-            "Endpoint": context.endpoint(region),
-            "State": _state(member) if member else "WAITING",
-            "Paused": peer is not None and peer.is_paused,
-            "LinkUp": contact.is_up,
-            "Comparing": link.state is not None and not link.state.is_filled,
-        }
-        if link.state is not None and link.state.is_heard:
-            shown |= {"LagSeconds": round(link.state.lag_seconds, 3), "Pending": link.state.pending}
-        if contact.skew is not None:
-            shown["SkewSeconds"] = round(contact.skew, 3)
-        if member is None:
-            specs = self._strong if table.name in self._strong.specs else self._specs
-            return shown | _shown(contact.trouble or specs.trouble(table.name, region))
-        agreement, plain = Agreement.of(table), None
-        if agreement and contact.is_keyless and settings.is_encrypted(agreement, member.key):
-            plain = Problem("SettingsRefused", str(without_key(f"Region {region}")))
-        if table.strong and agreement and not link.is_paused_there:
-            region_log = context.links[agreement.own].region_log
-            why = region_log.problems.get(region) if region_log and not shown["Paused"] else None
-            stalled = Problem("Stalled", why) if why else None
-            return shown | _shown(contact.trouble or link.trouble or stalled or plain)
-        problem = contact.trouble or link.trouble
-        if problem and peer and table.expires_by:
-            problem = Problem(problem.reason, f"{problem.message.rstrip('.')}. {EXPIRY_WAITS}")
-        return shown | _shown(problem or _stalled(link) or _problem(member, contact, link) or plain)
+        return self._status.of_tables([context.save(*each).name for each in changed])
 
 
 def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
@@ -364,35 +282,6 @@ def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
             f"Without both other Regions, table {table.name} may lack writes that were answered. "
             "If both are lost for good, add --accept-loss."
         )
-
-
-def _stalled(link: Link) -> Problem | None:
-    if link.is_paused_there or not (state := link.state) or not state.trouble:
-        return None
-    has_lasted = state.lag_seconds > STALLED_SECONDS or EXPIRY_WAITS in state.trouble
-    return Problem("Stalled", state.trouble) if has_lasted or not state.is_filled else None
-
-
-def _problem(member: Member, contact: Contact, link: Link) -> Problem | None:
-    if link.is_paused_there:
-        return Problem("PausedThere", f"{member.region} has paused the link")
-    if contact.is_skewed:
-        return Problem(
-            "ClockSkew",
-            f"The clock of {member.region} is more than half a second off this one, so the earlier "
-            "of two concurrent writes can win",
-        )
-    return None
-
-
-def _shown(problem: Problem | None) -> Members:
-    return {"Trouble": {"Reason": problem.reason, "Message": problem.message}} if problem else {}
-
-
-def _state(member: Member) -> str:
-    if member.state is State.ACTIVE:
-        return "ACTIVE"
-    return "JOINING" if member.state < State.ACTIVE else "LEAVING"
 
 
 def _paused(table: Table, region: str, is_paused: bool) -> Table:

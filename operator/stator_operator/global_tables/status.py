@@ -1,7 +1,6 @@
-"""Plans a GlobalTable: the request to the supervisor, and the status from its answer. Pure.
+"""A GlobalTable's status, from the answer of the node's `membership/status.py`. Pure.
 
-Requests and answers are those of the node's `membership/stator_operations.py`. Invariant:
-statistics that only waver change no status.
+Invariant: statistics that only waver change no status.
 """
 
 from __future__ import annotations
@@ -11,15 +10,14 @@ from dataclasses import replace
 from typing import Final
 
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
+from stator_operator.global_tables.request import is_member, is_strong, witness_of
 from stator_operator.kubernetes.conditions import (
     Condition,
     condition_of,
     lag_step,
 )
-from stator_operator.kubernetes.kinds import Object, is_ending
-from stator_operator.resources.custom_resource import GROUP
+from stator_operator.kubernetes.kinds import Object
 
-FINALIZER: Final = f"{GROUP}/global-table"
 AT_REST_SECONDS = 10.0
 LAGGING_SECONDS = 60
 MESSAGE_CHARACTERS_MAX = 500  # of one Region, which may have written it
@@ -42,69 +40,6 @@ _HARMLESS: Final = ("Paused", "PausedThere", "Lagging", "ClockSkew")
 _OF_LOST_ITEMS: Final = ("Incomplete", "OnlyFullCopy", "NotDeleted")
 
 
-def is_strong(body: Object) -> bool:
-    return bool(body["spec"].get("consistency") == "Strong")
-
-
-def _witness(body: Object) -> str:
-    return str(body["spec"].get("witness", {}).get("region", ""))
-
-
-def speaker(body: Object, namesakes: list[Object]) -> str:
-    """Return the name of the object that counts for a table, if possible one that stays.
-
-    The one that has counted so far has the finalizer, which a restore keeps. Else it is the oldest.
-    """
-
-    def rank(each: Object) -> tuple[bool, bool, str, str]:
-        own = each["metadata"]
-        is_new = FINALIZER not in own.get("finalizers", ())
-        return is_ending(each), is_new, own["creationTimestamp"], own["name"]
-
-    return min(map(rank, (body, *namesakes)))[-1]
-
-
-def request(body: Object, own: str) -> Object:
-    """Return the body of StatorWantReplicas. A Region that wants no part leaves itself out.
-
-    Of a strong table's replicas only the one that remains asks for the end: the first would win.
-    """
-    regions, kept = body["spec"]["regions"], body["spec"].get("keepOnly")
-    is_out = is_ending(body) or (kept is not None and own not in (kept, _witness(body)))
-    asked = {
-        "TableName": body["spec"]["tableName"],
-        "Regions": [
-            {"Name": each["name"], "Endpoint": each["endpoint"], "Paused": bool(each.get("paused"))}
-            for each in regions
-            if not each.get("givenUp") and not (is_out and each["name"] == own)
-        ],
-        "GivenUp": [each["name"] for each in regions if each.get("givenUp")],
-    }
-    if merged := [each["mergeTableId"] for each in regions if "mergeTableId" in each]:
-        asked["MergeTableIds"] = merged
-    if accepted := [each["name"] for each in regions if each.get("acceptLoss")]:
-        asked["AcceptLossOf"] = accepted
-    if is_strong(body):
-        asked["Consistency"] = "STRONG"
-    if witness := _witness(body):
-        asked["Witness"] = witness
-    if kept == own:
-        asked["Ends"] = True
-    return asked
-
-
-def is_member(table: Object) -> bool:
-    return table["State"] not in ("ABSENT", "PLAIN")
-
-
-def has_to_leave(table: Object) -> bool:
-    """Return whether the Region must leave the table before its object goes.
-
-    A strong table goes on without an object, because its end deletes replicas.
-    """
-    return is_member(table) and table.get("Consistency") != "STRONG"
-
-
 def blocked(held: Blocked) -> Outcome:
     """Return the outcome of a blocked object.
 
@@ -116,7 +51,7 @@ def blocked(held: Blocked) -> Outcome:
 
 
 def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
-    """Return the outcome for `table`, which is the answer to `request`."""
+    """Return the outcome for `table`, which is the answer to `replicas_request`."""
     listed = {each["name"]: each for each in body["spec"]["regions"]}
     here = _loss_state(own, table) or _strong_state(body, own, table)
     found, regions = [here or _own_state(own, listed, table)], []
@@ -160,7 +95,7 @@ def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
         return _state(own, None, "Dissolved", "is in no strong table any more: delete this object")
     if kept and "Trouble" not in table:
         return _state(own, None, "Leaving", f"the table ends once {kept} has this keepOnly")
-    if own == _witness(body) and table["State"] == "ABSENT":
+    if own == witness_of(body) and table["State"] == "ABSENT":
         return _state(own, None, "Joining", "waits for the replicas: see their GlobalTables")
     return None
 

@@ -1,4 +1,4 @@
-"""What a GlobalTable asks for, and what its status makes of the answers."""
+"""What a GlobalTable's status makes of the supervisor's answers."""
 
 from datetime import UTC, datetime
 
@@ -6,7 +6,7 @@ import pytest
 
 from samples.sample_regions import AP, EU, US, global_table_spec, strong_spec
 from stator_operator.backups.outcome import status_of
-from stator_operator.global_tables import plan
+from stator_operator.global_tables.status import outcome
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.event_reasons import changes
 
@@ -29,26 +29,8 @@ def troubled(reason, message="it is so", **members):
 
 
 def seen(body, *links, state="ACTIVE", **more):
-    outcome = plan.outcome(body, "default", EU, {"State": state, "Regions": links, **more})
-    return body | {"status": status_of(body, outcome, datetime(2026, 1, 1, tzinfo=UTC), ends=False)}
-
-
-def test_an_object_that_goes_wants_all_but_its_own_region():
-    body = body_of((EU, US, AP), paused=US, givenUp=AP)
-    asked = plan.request(body, EU)
-    body["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
-
-    assert {each["Name"]: each["Paused"] for each in asked["Regions"]} == {EU: False, US: True}
-    assert asked["GivenUp"] == [AP]
-    assert plan.request(body, EU) == asked | {"Regions": asked["Regions"][1:]}
-
-
-def test_only_the_replica_that_remains_asks_for_the_end():
-    body = {"metadata": {}, "spec": strong_spec(givenUp=AP) | {"keepOnly": US}}
-    going, remaining = plan.request(body, EU), plan.request(body, US)
-
-    assert (going.get("Ends"), [each["Name"] for each in going["Regions"]]) == (None, [US])
-    assert (remaining["Ends"], len(remaining["Regions"]), remaining["GivenUp"]) == (True, 2, [AP])
+    found = outcome(body, "default", EU, {"State": state, "Regions": links, **more})
+    return body | {"status": status_of(body, found, datetime(2026, 1, 1, tzinfo=UTC), ends=False)}
 
 
 @pytest.mark.parametrize(
