@@ -75,7 +75,22 @@ def from_version_1(stored: Json) -> Json:
         int(revised[1]) if revised else 0,
         _stage_of(members),
     )
-    return members | _fields_in_history(orjson.loads(hidden.get("aws:history", "[]")))
+    members |= _fields_in_history(orjson.loads(hidden.get("aws:history", "[]")))
+    members["marks"] |= _lost_copy(members)
+    return members
+
+
+def _lost_copy(members: Json) -> Json:
+    """Return the mark LostCopy of a table that has lost a peer during its deletion, or nothing.
+
+    The fact `missed:KEY` said that until the deletion was cancelled.
+    """
+    agreed = (members.get("replication") or {}).get("agreed", {})
+    missed = agreed.get("facts", {}).get(f"missed:{agreed.get('own')}")
+    if missed and missed[2]:
+        return {"LostCopy": {"regions": " and ".join(missed[2]), "since": missed[0] / 1000}}
+    cancelled = members["marks"].get("NotDeleted")
+    return {"LostCopy": cancelled} if cancelled else {}
 
 
 def _revision(name_order: int, access_revision: int, stage: int) -> int:

@@ -79,6 +79,16 @@ def test_a_table_that_waited_for_its_regions_waits_no_more():
     assert from_json(stored).marks == {"Parted": Mark("west", 7.0)}
 
 
+def test_a_deletion_that_has_lost_a_peer_still_knows_it():
+    facts = {"missed:own": [7000, "own", ["south", "west"]], "missed:other": [9, "", ["north"]]}
+    replication = {"region": "east", "agreed": {"own": "own", "facts": facts}}
+    under_way = written_by("0.5.0") | {"tags": [["aws:replication", orjson.dumps(replication)]]}
+    cancelled = written_by("0.5.0") | {"tags": [["aws:history", '[["NotDeleted west", 8.0]]']]}
+
+    assert from_json(under_way).marks == {"LostCopy": Mark("south and west", 7.0)}
+    assert from_json(cancelled).marks["LostCopy"] == Mark("west", 8.0)
+
+
 def test_the_tag_of_dated_shards_holds_only_for_the_stream_that_it_names():
     table = from_json(written_by("0.5.0") | {"latest_stream_label": "later"})
 

@@ -9,6 +9,7 @@ from stator_core.model.tables.table import Table
 
 INCOMPLETE: Final = "Incomplete"  # It may lack items that these Regions had.
 ONLY_FULL_COPY: Final = "OnlyFullCopy"  # These Regions lack its items.
+LOST_COPY: Final = "LostCopy"  # When it last lost another copy; see `membership/deletion.py`.
 NOT_DELETED: Final = "NotDeleted"  # Its deletion was cancelled, because it lost these Regions.
 SEPARATED: Final = "Separated"  # These Regions have given up all others, and gone on alone.
 FORGOTTEN: Final = "Forgotten"  # The tables of these Regions do not remember being its replicas.

@@ -21,6 +21,7 @@ PARTED_BY_LEAVING = "Left"  # one of `Table.parted`: the other replicas have gon
 MarkKind = Literal[
     "Incomplete",
     "OnlyFullCopy",
+    "LostCopy",
     "NotDeleted",
     "Separated",
     "Forgotten",

@@ -1,9 +1,10 @@
-"""Decides whether a replica that was to be deleted really loses its data when it leaves.
-
-    missed:KEY   the Regions that were given up, or left, while this member was DELETING
+"""Decides whether a table that was to be deleted really loses its data.
 
 Whoever deletes a replica counts on the others. So it goes only if it has delivered all its items to
 a full replica that stays, or if every replica was asked to go. Otherwise it becomes a plain table.
+
+The mark LOST_COPY says when the table last lost a copy that somebody may have counted on. A
+deletion drops an earlier one as it begins, so a member in DELETING has it only for a later loss.
 """
 
 from __future__ import annotations
@@ -14,25 +15,49 @@ from dataclasses import dataclass
 from stator_core.features.global_tables.membership.incomplete import full_others
 from stator_core.model.evidence.tables import DropEvidence
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import NOT_DELETED, marked
+from stator_core.model.replicas.marks import LOST_COPY, NOT_DELETED, marked
 from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Table
+from stator_core.times import time_text
 
 
-def note_missed(agreement: Agreement, members: Iterable[Member], now: float) -> None:
-    """Remember that these members are gone, if this one is being deleted."""
-    if agreement.me.state is State.DELETING:
-        regions = {*_missed(agreement), *(it.region for it in members if it.state > State.INVITED)}
-        agreement.put(f"missed:{agreement.own}", sorted(regions) or None, now)
+def why_kept(table: Table, asked_at: float) -> str | None:
+    """Say why a wish from `asked_at` may not delete this table, or return None if it may.
+
+    The answer completes "table X stays, because ...". An eventual replica is never kept here,
+    since `may_delete` judges it when it has handed its items over.
+    """
+    if table.strong:
+        return "it is a strong table, which only keepOnly ends"
+    if table.replication is None and (loss := _loss_since(table, asked_at)):
+        return (
+            f"it was separated from {loss.regions} at {time_text(loss.since)}, after its deletion "
+            "was asked for, and may have the last copy of its items"
+        )
+    return None
 
 
-def note_departures(before: Agreement, after: Agreement, now: float) -> None:
-    """Remember the members that have gone since `before`, unless they were being deleted too."""
-    staying = (each for each in before.others() if each.state < State.DELETING)
-    note_missed(after, (each for each in staying if after.is_gone(each.key)), now)
+def begun(table: Table, agreement: Agreement, asked_at: float) -> Table:
+    """Make the deletion of this eventual replica a fact, whatever its state. Return the table."""
+    if agreement.me.state >= State.DELETING:
+        return table
+    agreement.move(agreement.own, State.DELETING)
+    return marked(table, LOST_COPY, _loss_since(table, asked_at))
 
 
-def may_delete(agreement: Agreement, *, has_delivered: bool) -> bool:
+def without_copies(table: Table, lost: Iterable[Member], now: float) -> Table:
+    """Return the table with the mark that says that it has lost these members, if there are any."""
+    regions = _names(lost)
+    return _with_loss(table, regions, now) if regions else table
+
+
+def without_departed(table: Table, before: Agreement, after: Agreement, now: float) -> Table:
+    """Mark the loss of the members that have gone since `before`, unless they were deleted."""
+    staying = (member for member in before.others() if member.state < State.DELETING)
+    return without_copies(table, (member for member in staying if after.is_gone(member.key)), now)
+
+
+def may_delete(table: Table, agreement: Agreement, *, has_delivered: bool) -> bool:
     """Return whether this replica may lose its data.
 
     `has_delivered` says that every remaining partner has confirmed that it has this replica's
@@ -40,9 +65,10 @@ def may_delete(agreement: Agreement, *, has_delivered: bool) -> bool:
     """
     if agreement.me.state is State.GONE and not has_delivered:
         return False
-    if any(each.state < State.DELETING for each in full_others(agreement)):
+    if any(member.state < State.DELETING for member in full_others(agreement)):
         return True
-    return not _missed(agreement) and all(it.state is State.DELETING for it in agreement.partners())
+    all_go = all(member.state is State.DELETING for member in agreement.partners())
+    return all_go and LOST_COPY not in table.marks
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,16 +99,29 @@ def replica_left(table: Table, agreement: Agreement, *, has_delivered: bool) -> 
         return None
     if agreement.is_strong:
         return StrongTableEnded(table.table_id)
-    if table.deletion_protection or not may_delete(agreement, has_delivered=has_delivered):
+    if table.deletion_protection or not may_delete(table, agreement, has_delivered=has_delivered):
         return None
     staying = (each.region for each in full_others(agreement) if each.state < State.DELETING)
     return ReplicaDelivered(table.table_id, tuple(staying))
 
 
 def cancelled(table: Table, agreement: Agreement, now: float) -> Table:
-    regions = _missed(agreement) or [each.region for each in agreement.partners()]
-    return marked(table, NOT_DELETED, Mark(" and ".join(regions) or "the other Regions", now))
+    """Return the table of a member that was in DELETING, and goes on as a plain one."""
+    loss = table.marks.get(LOST_COPY)
+    regions = loss.regions if loss else _names(agreement.partners()) or "the other Regions"
+    return marked(_with_loss(table, regions, now), NOT_DELETED, Mark(regions, now))
 
 
-def _missed(agreement: Agreement) -> list[str]:
-    return agreement.get(f"missed:{agreement.own}") or []
+def _names(members: Iterable[Member]) -> str:
+    return " and ".join(sorted({member.region for member in members}))
+
+
+def _with_loss(table: Table, regions: str, now: float) -> Table:
+    earlier = table.marks.get(LOST_COPY)
+    loss = Mark(regions, max(now, earlier.since) if earlier else now)
+    return marked(marked(table, LOST_COPY, None), LOST_COPY, loss)
+
+
+def _loss_since(table: Table, asked_at: float) -> Mark | None:
+    loss = table.marks.get(LOST_COPY)
+    return loss if loss and loss.since >= asked_at else None

@@ -62,11 +62,13 @@ def invite(agreement: Agreement, member: Member) -> None:
     agreement.add(member)
 
 
-def give_up(agreement: Agreement, regions: Container[str], now: float) -> None:
-    deletion.note_missed(agreement, (it for it in agreement.others() if it.region in regions), now)
+def give_up(table: Table, agreement: Agreement, regions: Container[str], now: float) -> Table:
+    """Remove these Regions' members, and return the table. That never lets a deletion through."""
+    lost = [member for member in agreement.others() if member.region in regions]
     for member in agreement.everyone():
         if member.region in regions:
             agreement.move(member.key, State.GONE)
+    return deletion.without_copies(table, lost, now)
 
 
 def check_no_source(agreement: Agreement, key: str, now: float) -> None:
@@ -97,6 +99,9 @@ def advance(
     elif me.state >= State.LEAVING and all(each.key in delivered for each in partners):
         # A replica that loses its last source while it is FILLING counts as incomplete.
         is_needed = any(each.state is State.FILLING for each in partners)
+        if me.state is State.DELETING:  # Its deletion may count on a Region that it has invited.
+            invited = (each for each in agreement.others() if each.state is State.INVITED)
+            is_needed |= any(each.source == me.key for each in invited)
         if not is_needed or incomplete.full_others(agreement):
             agreement.move(me.key, State.GONE)
     for each in agreement.others():
@@ -116,7 +121,7 @@ def described(
     was = before.me.state if before else State.INVITED
     table = incomplete.noted(copying.described(table, agreement), agreement, was, now)
     if before:
-        deletion.note_departures(before, agreement, now)
+        table = deletion.without_departed(table, before, agreement, now)
         time_to_live.note_history(before, agreement, now)
     if me.state is State.GONE or not agreement.others():
         return _parted(table, before or agreement, agreement, now, why)
@@ -153,6 +158,8 @@ def _parted(table: Table, before: Agreement, after: Agreement, now: float, why: 
         table = deletion.cancelled(table, after, now)
     if after.me.state is State.GONE and why == ALONE:
         why = GIVEN_UP
+    if why in (GIVEN_UP, TOO_OLD):
+        table = deletion.without_copies(table, before.others(), now)
     if why == GIVEN_UP:
         table = incomplete.given_up(table, before, after, now)
     if why == GIVEN_UP and table.marks.get(ONLY_FULL_COPY):

@@ -18,7 +18,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from stator_core.clock import stamp_at
-from stator_core.features.global_tables.membership import membership
+from stator_core.features.global_tables.membership import deletion, membership
 from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import INCOMPLETE, marked
@@ -117,6 +117,8 @@ def described(
     was = before.me.state if before else State.INVITED
     if me.state is State.GONE:
         parted = why if was >= State.ACTIVE else table.parted
+        others = (member for member in agreement.everyone() if member.key != me.key)
+        table = deletion.without_copies(table, others, now)
         return membership.announced(table.changed(replication=None, parted=parted))
     if me.state is State.DELETING:
         # Until DeleteTable is taken it has no status of its own, so its protection can be lifted.

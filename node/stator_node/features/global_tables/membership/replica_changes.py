@@ -7,13 +7,13 @@ Only a replica's own Region decides that it leaves. Another one asks it to, with
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
 from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
-from stator_core.features.global_tables.membership import membership
-from stator_core.features.global_tables.membership.deletion import replica_left
+from stator_core.features.global_tables.membership import deletion, membership
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -141,7 +141,7 @@ class ReplicaChanges:
         table = context.table(name)
         agreement = context.agreement(table)
         if there is None and expected and expected == self._expected_member(table, asked):
-            membership.give_up(agreement, [region], context.clock.now())
+            table = membership.give_up(table, agreement, [region], context.clock.now())
             self._check(context.described(table, Agreement(agreement.own, agreement.facts)), asked)
         else:
             self._check(table, asked)
@@ -235,15 +235,14 @@ class ReplicaChanges:
         if before is None or agreement is None:
             return change
         if after.status == "DELETING" and before.strong:
-            if (ended := replica_left(before, agreement, has_delivered=False)) is None:
+            if (ended := deletion.replica_left(before, agreement, has_delivered=False)) is None:
                 raise ValidationException(ONLY_ONE)
             change = replace(change, evidence=ended)
         elif after.status == "DELETING":
             membership.check_no_source(agreement, agreement.own, now)
             if before.shown_status != "ACTIVE":
                 raise replicas_in_use()
-            agreement.move(agreement.own, State.DELETING)
-            after = before
+            after = deletion.begun(before, agreement, asked_at=math.inf)  # after every known loss
         elif caller is not context.caller:
             if wanted_name(before) != wanted_name(after):
                 if context.life.rules.names_replica_keys:

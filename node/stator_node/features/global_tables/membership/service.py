@@ -6,7 +6,7 @@ Each other Region has a task of its own, so a slow one holds up no other.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 
@@ -14,7 +14,11 @@ import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
+from stator_core.features.global_tables.membership import deletion
 from stator_core.json_types import Members
+from stator_core.model.replicas import settings
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.settings import Settings
 from stator_core.model.samples import Sample, series, value
 from stator_core.requests.tables import update_table
 from stator_node import periodic
@@ -65,6 +69,26 @@ class GlobalTables:
     def has_object(self, name: str) -> bool:
         """Return whether a `GlobalTable` object lists this table's Regions."""
         return bool(self._specs.regions(name)) or name in self._strong.specs
+
+    def delete_replica(self, name: str, asked_at: float) -> None:
+        """Begin to delete an eventual replica, as a person asked at `asked_at`.
+
+        That is never refused, and a repetition changes nothing. Nor does a call for a plain or
+        strong table. Raises StorageFailed.
+        """
+        table = self._context.tables.get(name)
+        if table and not table.strong and (agreement := Agreement.of(table)):
+            self._context.save(deletion.begun(table, agreement, asked_at), agreement)
+
+    def share(self, name: str, names: Collection[str], final: Settings) -> None:
+        """Record the values that a replica's own change of these settings is to end with."""
+        table = self._context.table(name)
+        agreement = self._context.agreement(table)
+        agreed = settings.desired_settings_of(agreement, agreement.own)
+        before = {setting: agreed[setting] for setting in names if setting in agreed}
+        after = {setting: final[setting] for setting in names if setting in final}
+        settings.note(agreement, before, after, self._context.clock.now())
+        self._context.save(table, agreement)
 
     def operations(self) -> dict[str, ApiOperation]:
         """Return the operations of global tables, which replace others of the same names."""

@@ -129,7 +129,7 @@ class StatorOperations:
             if not table.strong:
                 if not stays:
                     agreement.move(agreement.own, State.LEAVING)
-                membership.give_up(agreement, given_up, context.clock.now())
+                table = membership.give_up(table, agreement, given_up, context.clock.now())
             elif accepted and strong.is_last(agreement, {*given_up} & {*accepted}):
                 table = strong.alone(table, agreement, given_up, context.clock.now())
             elif is_strong and stays and (ends or strong.lost_with(agreement, given_up)):
@@ -292,9 +292,8 @@ def _paused(table: Table, region: str, is_paused: bool) -> Table:
 
 def _give_up(table: Table, agreement: Agreement, region: str, now: float) -> Table:
     if not table.strong:
-        membership.give_up(agreement, [region], now)
-    elif strong.is_last(agreement, [region]):
+        return membership.give_up(table, agreement, [region], now)
+    if strong.is_last(agreement, [region]):
         return strong.alone(table, agreement, [region], now)
-    else:
-        strong.end(agreement, [region], now)
+    strong.end(agreement, [region], now)
     return table

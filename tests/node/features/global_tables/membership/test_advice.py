@@ -69,7 +69,7 @@ async def test_the_loss_is_accepted_and_named_until_the_source_is_merged(count, 
     await together(west, *replicas)
     for each in (west, *replicas):
         assert (await each.held(), await each.problems()) == ("ab", {})
-        assert each.table.marks.keys() <= {"Parted"}
+        assert each.table.marks.keys() <= {"Parted", "LostCopy"}
 
 
 @in_regions
