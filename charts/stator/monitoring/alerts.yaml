@@ -435,6 +435,16 @@ groups:
           runbook_url: docs/production/playbook.md#statorreplicationbacklog
           summary: Over 100,000 changes of table {{ $labels.namespace }}/{{ $labels.table }} wait for Region {{ $labels.receiving_region }}.
           description: They take room on the volumes until it has them.
+      # A fill is no fault, however long it takes.
+      - alert: StatorTableLacksItems
+        expr: max by (namespace, stator_dev_pool, table, reason) (stator_replication_lacks_items{reason!="Filling"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          runbook_url: docs/production/playbook.md#statortablelacksitems
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }} lacks items of another Region ({{ $labels.reason }}).
+          description: Clients do not find them, and its backups wait or are incomplete.
       - alert: StatorRegionClocksDiffer
         expr: max by (namespace, stator_dev_pool, region) (abs(stator_replication_clock_skew_seconds)) > 0.5
         for: 10m

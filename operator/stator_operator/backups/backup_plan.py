@@ -7,7 +7,13 @@ from typing import Final
 
 from stator_core.model.tables.arn import parse_dated_arn
 from stator_core.times import time_text
-from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, succeeded
+from stator_operator.backups.outcome import (
+    UNDER_WAY_SECONDS,
+    Blocked,
+    Outcome,
+    completed,
+    succeeded,
+)
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.object_records import ObjectRecord
@@ -153,7 +159,7 @@ def outcome(pool: str, answer: Object) -> Outcome:
         "sizeBytes": details.get("BackupSizeBytes"),
     }
     if details["BackupStatus"] == "AVAILABLE":
-        return Outcome((Condition("Succeeded", True, "Completed"),), fields)
+        return Outcome((completed(details),), fields)
     text = answer.get("Message", f"if this lasts, see the condition Archiving of pool {pool}")
     reason = answer["Trouble"]["Reason"] if "Trouble" in answer else "Copying"
     return Outcome((Condition("Succeeded", None, reason, text),), fields, UNDER_WAY_SECONDS)

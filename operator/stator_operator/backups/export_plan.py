@@ -25,7 +25,7 @@ from stator_core.features.backups.transfers.export_table import (
     PERIOD_MILLISECONDS_MIN,
 )
 from stator_core.times import epoch_seconds, time_text
-from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome
+from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, completed
 from stator_operator.backups.schedule import (
     CLOCK_DIFFERENCE_SECONDS_MAX,
     Runs,
@@ -170,8 +170,8 @@ def _followed(body: Object, facts: Object, run: str | None, times: Runs) -> Outc
         chain, continuous = _extended(body, export)
         fields |= {"chain": chain, "failures": None, "lastExportArn": export["ExportArn"]}
         fields["lastSuccessfulTime"] = time_text(export["EndTime"])
-        completed = Condition("Succeeded", True, "Completed", _named(export))
-        return Outcome((completed, continuous, not_running(times)), fields, UNDER_WAY_SECONDS)
+        ended = completed(export, _named(export))
+        return Outcome((ended, continuous, not_running(times)), fields, UNDER_WAY_SECONDS)
     cause = f"{_named(export)}: {export['FailureCode']}: {export['FailureMessage']}"
     failed, failures = (
         Condition("Succeeded", False, "ExportFailed", cause),

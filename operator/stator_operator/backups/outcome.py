@@ -15,6 +15,7 @@ from stator_operator.kubernetes.kinds import Object
 
 UNDER_WAY_SECONDS = 1.0
 HELD_SECONDS = 3.0
+INCOMPLETE = "Incomplete"  # It has all that the table had, but the table lacked items.
 
 
 class Blocked(Exception):
@@ -83,6 +84,18 @@ def _while_waiting(body: Object, said: dict[str, Condition]) -> list[Condition]:
     if obstacle is not None and condition_of(body, "Progressing"):
         made.append(Condition("Progressing", None, "NotSeen", obstacle.message))
     return made
+
+
+def completed(described: Object, text: str = "") -> Condition:
+    """Return the condition of a finished backup, restore or export, from its description."""
+    if "Warning" in described:
+        warning = f"{text}. {described['Warning']}" if text else described["Warning"]
+        return Condition("Succeeded", True, INCOMPLETE, warning)
+    return Condition("Succeeded", True, "Completed", text)
+
+
+def is_incomplete(body: Object) -> bool:
+    return condition_of(body, "Succeeded").get("reason") == INCOMPLETE
 
 
 def succeeded(body: Object) -> bool | None:

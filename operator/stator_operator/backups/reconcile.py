@@ -31,7 +31,7 @@ from stator_operator.backups.evidence import (
     never_completed,
 )
 from stator_operator.backups.object_reconcile import ObjectReconcile
-from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, succeeded
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, is_incomplete, succeeded
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.object_records import ObjectRecord
@@ -278,7 +278,8 @@ async def _scheduled_backup(context: ReconcileContext, body: Object, look: _Look
 async def _prune(
     context: ReconcileContext, plan: scheduled_plan.ScheduledPlan, history: int
 ) -> None:
-    newer = [it["status"]["backupArn"] for it in plan.kept if await _is_available(context, it)]
+    available = [each for each in plan.kept if await _is_available(context, each)]
+    whole = [each for each in available if not is_incomplete(each)]
     for backup in plan.delete:
         evidence: BackupObjectEvidence | None
         if (record := await _record_of(context, backup)) and scheduled_plan.has_left(
@@ -289,7 +290,9 @@ async def _prune(
         if has_failed(backup):
             evidence = never_completed(backup, is_available=await _is_available(context, backup))
         else:
-            evidence = beyond_history(backup, history, newer)
+            newer = available if is_incomplete(backup) else whole
+            arns = [each["status"]["backupArn"] for each in newer]
+            evidence = beyond_history(backup, history, arns)
         if evidence is not None:
             await drop_backup(context, backup, evidence)
             await context.delete(backup)

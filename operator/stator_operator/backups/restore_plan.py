@@ -13,7 +13,13 @@ from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_core.features.triggers import dead_letters
 from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.backup_plan import arn_of
-from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, succeeded
+from stator_operator.backups.outcome import (
+    UNDER_WAY_SECONDS,
+    Blocked,
+    Outcome,
+    completed,
+    succeeded,
+)
 from stator_operator.kubernetes.conditions import (
     Condition,
     condition_of,
@@ -177,12 +183,13 @@ def outcome(restore: Object, tables: list[Object]) -> Outcome:
     if status == "FEASIBLE":
         fields["backupArn"] = restore.get("SourceBackupArn")
         fields["sourceTableId"] = restore["SourceTableId"]
-        return Outcome((Condition("Feasible", True, "Feasible"),), fields, UNDER_WAY_SECONDS)
+        feasible = Condition("Feasible", True, "Feasible", restore.get("Warning", ""))
+        return Outcome((feasible,), fields, UNDER_WAY_SECONDS)
     fields |= {"percent": int(restore["Percent"]), "items": restore["Items"]}
     if status == "IN_PROGRESS":
         going = Condition("Succeeded", None, "Restoring", message)
         return Outcome((going,), fields, UNDER_WAY_SECONDS)
     if status == "COMPLETED":
         fields["table"] = tables[0]["metadata"]["name"] if tables else None
-        return Outcome((Condition("Succeeded", True, "Completed"),), fields)
+        return Outcome((completed(restore),), fields)
     return Outcome((Condition("Succeeded", False, "Failed", message),), fields)

@@ -2,7 +2,7 @@
 
 Its Backups have its label and no owner, so they outlive it. A good one goes only when `history`
 newer ones are good: failures never push the last good backups out. One that its pool does not find
-may still be good, so it stays as long.
+may still be good, so it stays as long. An incomplete one pushes out no whole one.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Final
 from stator_core.features.operator_api.object_records import State
 from stator_operator.backups.backup_plan import ANNOTATION, annotation, arn_of, is_gone, is_of_table
 from stator_operator.backups.evidence import has_failed
-from stator_operator.backups.outcome import Outcome, succeeded
+from stator_operator.backups.outcome import Outcome, is_incomplete, succeeded
 from stator_operator.backups.schedule import (
     check_not_in_future,
     not_running,
@@ -37,7 +37,7 @@ FAILURES_KEPT = 3
 class ScheduledPlan:
     make: Object | None
     delete: list[Object]  # by their statuses, which `evidence.py` has yet to confirm
-    kept: list[Object]  # the newest good ones
+    kept: list[Object]  # the newest good ones, and the newest whole ones
     outcome: Outcome
 
 
@@ -66,13 +66,14 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
             fields["lastScheduleTime"] = times.due
     under_way = next(iter(unfinished), make)
     conditions += (not_running(times) if under_way is None else running(_said_by(under_way)),)
-    delete = [*good[: -spec["history"]], *failed[:-FAILURES_KEPT]]
-    if len(good) >= spec["history"]:
-        oldest_kept = _time(good[-spec["history"]])
+    whole = [each for each in good if not is_incomplete(each)][-spec["history"] :]
+    delete = [each for each in good[: -spec["history"]] if each not in whole]
+    delete += failed[:-FAILURES_KEPT]
+    if len(whole) == spec["history"]:
+        oldest_kept = _time(whole[0])
         delete += [each for each in ended if is_gone(each) and _time(each) < oldest_kept]
-    return ScheduledPlan(
-        make, delete, good[-spec["history"] :], Outcome(conditions, fields, times.seconds)
-    )
+    kept = [each for each in good if each not in delete]
+    return ScheduledPlan(make, delete, kept, Outcome(conditions, fields, times.seconds))
 
 
 def history_of(body: Object, record: ObjectRecord) -> Object:

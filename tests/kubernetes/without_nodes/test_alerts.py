@@ -23,6 +23,7 @@ VOLUME = 'namespace="music",persistentvolumeclaim="data-default-zone-1-0"'
 ENDS = 'stator_operator_certificate_end_timestamp_seconds{namespace="music",name="default"}'
 REQUESTS = 'stator_gateway_requests_total{namespace="music",operation="PutItem"'
 LINK_UP = 'stator_replication_link_up{namespace="a",region="us-east-1"}'
+LACKS = 'stator_replication_lacks_items{namespace="a",table="Music",reason="%s"}'
 SKEW = 'stator_replication_clock_skew_seconds{namespace="a",region="us-east-1"}'
 WEEK_MINUTES = 7 * 24 * 60
 MINUTES = {
@@ -227,6 +228,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         link_series("pending", "60000x60", "60000x60"),
         link_series("pending", "0x55 900000x5"),
     ),
+    "StatorTableLacksItems": ({LACKS % "Behind": "1x60"}, {LACKS % "Filling": "1x60"}),
     "StatorRegionClocksDiffer": ({SKEW: "-9x60"}, {SKEW: "0.2x60"}),
     "StatorGlobalTableFails": condition_cases("GlobalTable", "Replicating"),
     "StatorStrongTableHasNoLeader": (

@@ -8,6 +8,7 @@ import pytest
 from real_supervisor import NAMESPACE, play
 from samples.sample_backups import body_of
 from stator_core.errors import ValidationException
+from stator_core.model.replicas.agreement import State
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.access.accounts.account_store import AccountStore, archived_account
@@ -18,6 +19,7 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
 from support.backups.archived_pool import ArchivedPool
 from support.backups.memory_store import at_once
+from support.global_tables.agreements import agreement_at, replica
 from support.small_cluster import CALLER
 from table_specs import vector_index
 
@@ -96,6 +98,32 @@ def test_a_backup_and_its_restore_happen_once_though_a_status_is_lost():
             await kept.look("Backup")
             await kept.look("Restore")
         assert kept.server.writes == []
+
+    play(scene, archive=True)
+
+
+def test_a_backup_waits_for_a_fill_and_says_if_its_source_was_lost_meanwhile():
+    async def scene(kept):
+        await music(kept)
+        tables, table = kept.cluster.catalog.tables, kept.cluster.catalog.tables["Music"]
+        agreement = agreement_at("east", table, east=State.FILLING)
+        kept.cluster.tables.save(replica(agreement, table))
+        put(kept, "Backup")
+        put(kept, "Restore")
+        for _ in range(3):
+            waiting = condition_of(await kept.look("Backup"), "Succeeded")
+            await asyncio.sleep(3)
+        assert (waiting["status"], await stored(kept)) == ("Unknown", [])
+        assert "being filled from west" in waiting["message"]
+
+        agreement.move("west", State.GONE)
+        kept.cluster.tables.save(replica(agreement, tables["Music"]))
+
+        for kind in ("Backup", "Restore"):
+            ended = condition_of({"status": await kept.until_succeeded(kind)}, "Succeeded")
+            assert ended["reason"] == "Incomplete" and "west" in ended["message"]
+        events = [each for each in kept.server.of("Event") if each["reason"] == "Incomplete"]
+        assert [each["type"] for each in events] == ["Warning", "Warning"]
 
     play(scene, archive=True)
 

@@ -36,6 +36,18 @@ def test_backups_that_the_pool_does_not_find_for_now_stay_as_long_as_good_ones()
     assert plan(SCHEDULE, [*gone, backup(2, "True"), backup(7, "True")], NOW).delete == gone[:1]
 
 
+def test_incomplete_backups_push_out_only_each_other():
+    whole = [backup(day, "True") for day in (1, 2, 3)]
+    incomplete = [backup(day, "True", "Incomplete") for day in (4, 5, 6)]
+
+    planned = plan(SCHEDULE, [*whole, *incomplete], NOW)
+
+    assert planned.delete == [whole[0], incomplete[0]]
+    assert planned.outcome.conditions[0].reason == "Incomplete"
+    later = [backup(day, "True") for day in (7, 8)]
+    assert plan(SCHEDULE, [*incomplete, *later], NOW).delete == incomplete
+
+
 def test_the_oldest_goes_whatever_its_name():
     good = [backup(day, "True") for day in (1, 2, 3)]
     good[0]["metadata"]["name"] = "with-the-label-by-hand"

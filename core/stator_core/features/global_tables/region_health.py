@@ -23,6 +23,7 @@ from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.features.global_tables.membership.membership import GIVEN_UP, LEFT, TOO_OLD
+from stator_core.model.replicas import lacking
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause
@@ -30,6 +31,7 @@ from stator_core.problems import Cause
 FAULT_SECONDS: Final = 8.0  # longer than a zone's elections, followed by one between Regions
 RECOVERY_SECONDS: Final = 10.0
 BEHIND_SECONDS: Final = 5.0
+UNCOUNTED: Final = 2**53  # The changes of a dropped backlog outweigh all that still wait.
 
 
 class Reason(Enum):
@@ -136,6 +138,25 @@ def of_parted(tables: Collection[Table], *, has_replicas: bool) -> list[Fault]:
     if faults or has_replicas or any(each.parted not in (None, LEFT) for each in plain):
         return faults
     return [Fault(Reason.NO_GLOBAL_TABLE, "this Region")]
+
+
+def of_filling(tables: Iterable[Table]) -> list[Fault]:
+    """Return the faults of the replicas that are being filled.
+
+    Other lacks are none: `is_behind` weighs a dropped backlog, and no Region can do better than an
+    incomplete table.
+    """
+    return [
+        Fault(Reason.FILLING, f"table {table.name}")
+        for table in tables
+        if (lack := lacking.lack_of(table)) and lack.kind == lacking.FILLING
+    ]
+
+
+def backlog(agreement: Agreement, member: Member, waiting: Backlog, now: float) -> Backlog:
+    """Return what a member lacks from here: the changes that are `waiting`, and dropped ones."""
+    seconds = lacking.lag_seconds(agreement, member, waiting.seconds, now)
+    return Backlog(seconds, UNCOUNTED if lacking.owed(agreement, member) else waiting.changes)
 
 
 def is_behind(lacked: Backlog, owed: Backlog) -> bool:

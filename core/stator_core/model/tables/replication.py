@@ -38,6 +38,20 @@ class Mark(Record):
     since: float
 
 
+LackKind = Literal["Filling", "Behind", "Incomplete"]
+
+
+@dataclass(frozen=True, slots=True)
+class Lack(Record):
+    """A period in which a table lacks items of these `regions`: see `replicas/lacking.py`."""
+
+    kind: LackKind
+    regions: str
+    since: float
+    passes: bool  # The items arrive without a person's help.
+    until: float | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class Peer(Record):
     """A replica that this one sends to and takes from. `endpoint` is HOST:PORT.

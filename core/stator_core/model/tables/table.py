@@ -17,7 +17,7 @@ from stator_core.json_types import Json
 from stator_core.model.tables.deletion import Deletion, Undeletion
 from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX
 from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
-from stator_core.model.tables.replication import Mark, MarkKind, Replication, Strong
+from stator_core.model.tables.replication import Lack, Mark, MarkKind, Replication, Strong
 from stator_core.records import Record
 
 KeyType = Literal["S", "N", "B"]
@@ -260,6 +260,7 @@ class Table(Record):
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
     marks: dict[MarkKind, Mark] = field(default_factory=dict, hash=False)  # `replicas/marks.py`
+    ended_lacks: tuple[Lack, ...] = ()  # `replicas/lacking.py`
     owner: str | None = None  # `owner.py`
     has_guard: bool = False  # `guard.py`
     has_quota_mark: bool = False  # `storage_quota.py`

@@ -125,6 +125,8 @@ class ArchiveCommand:
             DryRun=given.dry_run,
             FullSpeed=given.full_speed or None,
         )
+        if "Warning" in ended:
+            self._line.say(ended["Warning"])
         source = f"{ended['SourceTableName']} as of {time_text(ended['RestoreDateTime'])}"
         if given.dry_run:
             self._print(ended, f"{source} can be restored into {given.target}.")

@@ -25,6 +25,9 @@ def listing(answer: Json) -> str:
     ]
     text = table_text("TABLE EARLIEST LATEST ID OWNER", tables)
     text += table_text("BACKUP TABLE TIME ARN", backups)
+    text += "".join(
+        f"{b['BackupArn']}: {b['Warning']}.\n" for b in answer["Backups"] if "Warning" in b
+    )
     return text or "Nothing that can be restored was found.\n"
 
 

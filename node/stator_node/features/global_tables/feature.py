@@ -1,4 +1,4 @@
-"""What global tables add to each role. Without the flags of Regions they add nothing.
+"""What global tables add to each role. Without the flags of Regions, only `lacking_tables.py`.
 
 Storage nodes send items, gateways listen for other Regions, and control agrees on replicas.
 """
@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import orjson
 
 from stator_core.errors import ServiceUnavailable
+from stator_node.features.global_tables import lacking_tables
 from stator_node.features.global_tables.internal_operations import RECEIVE
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks
@@ -77,6 +79,11 @@ class GlobalTables(Feature):
             logger.error("global tables are not kept: %s", why_not)
         own = make(regions) if regions and not why_not else None
         self.service = own
+        role.add_metrics(partial(lacking_tables.families, role.catalog))
+        if own is None:
+            parts = role.catalog, role.life, role.clock
+            update = partial(lacking_tables.update_without_regions, *parts)
+            role.operations |= {lacking_tables.UPDATE: update}
         if own is None and any(each.replication for each in role.catalog.tables.values()):
             from stator_node.features.global_tables import wiring
 

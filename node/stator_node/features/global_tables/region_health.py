@@ -48,8 +48,6 @@ ANSWER_SECONDS: Final = 2.0  # of another Region, or of a strong table's log
 UNASKED_SECONDS: Final = 30.0  # Then the looks end, and the Region counts as without clients.
 LOGGED_MAX: Final = 5
 _NO_STORE: Final = b"Cache-Control: no-store\r\n"
-# Changes wait a day for a Region. Then they are dropped, and a round sends all items instead.
-_DROPPED: Final = Backlog(rules.BEHIND_SECONDS + 1, 2**53)
 
 Replicas = list[tuple[Table, Agreement]]
 StorageFaults = Callable[[list[Table]], Iterator[Fault]]  # of what stores these tables
@@ -101,7 +99,8 @@ class RegionHealth:
         backlogs, of_logs = await asyncio.gather(
             self._backlogs(replicas, [region]), self._faults_of_logs(replicas)
         )
-        can_serve = not (any(self._own_faults(replicas)) or _filling(replicas) or of_logs)
+        filling = rules.of_filling(table for table, _ in replicas)
+        can_serve = not (any(self._own_faults(replicas)) or filling or of_logs)
         return {"can_serve": can_serve, "backlog": list(backlogs[region])}
 
     def _shown(self, method: bytes) -> Answer:
@@ -163,7 +162,7 @@ class RegionHealth:
         yield from rules.of_parted(self._known.tables.values(), has_replicas=bool(replicas))
         served = [table for table, _ in replicas if table.is_served]
         if not served:
-            yield from _filling(replicas)
+            yield from rules.of_filling(table for table, _ in replicas)
         yield from self._storage_faults(served)
 
     async def _faults_of_logs(self, replicas: Replicas) -> list[Fault]:
@@ -182,7 +181,7 @@ class RegionHealth:
         self, replicas: Replicas, full: list[Fault], *, has_clients: bool
     ) -> list[Fault]:
         """Return the faults that count only because another Region can do better."""
-        faults = _filling(replicas) + full
+        faults = rules.of_filling(table for table, _ in replicas) + full
         if has_clients and not faults:
             return []
         peers = [it for table, _ in replicas if table.replication for it in table.replication.peers]
@@ -216,20 +215,16 @@ class RegionHealth:
         reports, backlogs = defaultdict(list), dict.fromkeys(regions, Backlog())
         for each in await self._items.progress() if regions else ():
             reports[each.identifier].append(each)
-        for table, _ in replicas:
+        for table, agreement in replicas:
             for region in regions:
-                if (peer := peer_of(table, region)) and not peer.is_paused:
+                peer, member = peer_of(table, region), agreement.in_region(region)
+                if peer and member and not peer.is_paused:
                     link = link_state(reports[table.identifier], table, peer)
-                    is_dropped = peer.since and link.is_heard and not link.is_filled
-                    seconds, changes = _DROPPED if is_dropped else (link.lag_seconds, link.pending)
+                    waiting = Backlog(link.lag_seconds, link.pending)
+                    seconds, changes = rules.backlog(agreement, member, waiting, self._clock.now())
                     total = backlogs[region]
                     backlogs[region] = Backlog(max(total.seconds, seconds), total.changes + changes)
         return backlogs
-
-
-def _filling(replicas: Replicas) -> list[Fault]:
-    names = (table.name for table, agreement in replicas if agreement.me.state < State.ACTIVE)
-    return [Fault(Reason.FILLING, f"table {name}") for name in names]
 
 
 def faults_of_process(problems: Problems, _tables: list[Table]) -> Iterator[Fault]:

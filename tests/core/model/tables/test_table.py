@@ -11,7 +11,7 @@ import pytest
 
 from stator_core.model.tables.deletion import Deletion, Undeletion
 from stator_core.model.tables.history import InsightUpdate, LimitedChange, PolicyDeletion
-from stator_core.model.tables.replication import Mark, Peer, Replication
+from stator_core.model.tables.replication import Lack, Mark, Peer, Replication
 from stator_core.model.tables.table import (
     Fill,
     Insight,
@@ -101,6 +101,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         is_provisional=True,
         key_name="",
         marks={"Incomplete": Mark("east", 1.5)},
+        ended_lacks=(Lack("Filling", "east", 1.5, passes=True, until=2.5),),
         owner="red",
         has_guard=True,
         has_quota_mark=True,

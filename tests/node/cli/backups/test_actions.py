@@ -35,6 +35,14 @@ def test_a_restart_of_the_server_begins_no_second_rehearsal(capsys):
     assert capsys.readouterr() == ("Music passed. All are equal.\n", "stator: waiting: away\n")
 
 
+def test_a_restore_of_a_part_says_so(capsys):
+    ended = {"Status": "COMPLETED", "SourceTableName": "Music", "RestoreDateTime": 0, "Items": 1}
+    answer = {"Restore": ended | {"Warning": "Items may be missing"}}
+
+    assert run("archive restore Copy --table Music", [THERE, answer])[0] == 0
+    assert capsys.readouterr().err == "stator: Items may be missing\n"
+
+
 def test_rehearsals_keep_their_period_until_one_fails(capsys):
     code, asked = run("rehearse Music --every 6h", [THERE, RUNNING, PASSED, PASSED, FAILED])
 

@@ -14,6 +14,15 @@ def test_an_archive_that_cannot_be_read_is_not_only_called_empty():
     assert text == "Nothing that can be restored was found.\ncannot be read: a is damaged\n"
 
 
+def test_a_backup_that_lacks_items_is_listed_with_its_warning():
+    whole = {"BackupName": "b", "TableName": "Music", "BackupCreationDateTime": 0, "BackupArn": "A"}
+    backups = [whole, whole | {"BackupArn": "B", "Warning": "Items may be missing"}]
+
+    text = full_listing({"Tables": [], "Backups": backups, "Unreadable": []})
+
+    assert [line for line in text.splitlines() if ": " in line] == ["B: Items may be missing."]
+
+
 @pytest.mark.parametrize(
     "status, table, row, verdict",
     [

@@ -18,6 +18,8 @@ from stator_core.features.backups.archive.timelines import Timeline, Window, bes
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time
 from stator_core.features.backups.requests.recovery import why_unsure
+from stator_core.model.replicas.lacking import cause, lack_at
+from stator_core.model.tables.replication import Lack
 from stator_core.model.tables.status import is_of_rehearsal
 from stator_core.model.tables.table import Table
 
@@ -135,12 +137,21 @@ def plan(
     warnings = [] if record.stamp else [NO_RECORD]
     if ends := _ends(record, windows):
         warnings += _of_instant(ends, asked, instant)
-    tables = [
-        _of_table(table, windows.get(table.table_id, ()), backups, instant, asked is None)
-        for table in sorted(record.tables, key=lambda each: each.name)
-    ]
+    tables = []
+    for table in sorted(record.tables, key=lambda each: each.name):
+        own_windows = windows.get(table.table_id, ())
+        tables.append(_of_table(table, own_windows, backups, instant, asked is None))
+        if lack := lack_in(table, tables[-1], backups):
+            warnings.append(f"Table {table.name} comes back incomplete: it was {cause(lack)}.")
     warnings += _of_replicas(record.tables)
     return PoolPlan(record.owner, record.stamp, instant, tables, warnings)
+
+
+def lack_in(table: Table, planned: TablePlan, backups: Iterable[Backup]) -> Lack | None:
+    """Return why the state that a table is restored to lacks items, or None."""
+    if planned.backup_arn:
+        return next((each.lack for each in backups if each.arn == planned.backup_arn), None)
+    return lack_at(table, seconds_of(planned.stamp)) if planned.timeline else None
 
 
 def of_later_tables(record: PoolRecord, newest: PoolRecord) -> Iterator[str]:

@@ -16,8 +16,10 @@ from xxhash import xxh3_128_hexdigest
 from stator_core.errors import AccessDeniedException, BackupNotFoundException, ValidationException
 from stator_core.features.backups.archive.timelines import RetainedPoint
 from stator_core.features.backups.requests.members import invalid, only, required_arn, shown_time
+from stator_core.features.backups.requests.wholeness import warning
 from stator_core.json_types import Members
 from stator_core.limits import SYSTEM_BACKUP_SECONDS
+from stator_core.model.replicas.lacking import lack_of
 from stator_core.model.tables.arn import dated_arn, parse_dated_arn
 from stator_core.model.tables.description import (
     TableStatistics,
@@ -25,6 +27,7 @@ from stator_core.model.tables.description import (
     index_members,
     milliseconds,
 )
+from stator_core.model.tables.replication import Lack
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, Structure, check
@@ -53,12 +56,18 @@ class Backup:
     def is_system(self) -> bool:
         return bool(self["BackupType"] == "SYSTEM")
 
+    @property
+    def lack(self) -> Lack | None:
+        """Why its table lacked items when it was taken."""
+        return lack_of(self.pin.table)
+
     def has_expired(self, now: float) -> bool:
         return self.is_system and self["BackupExpiryDateTime"] <= now
 
     def details(self, status: str | None = None) -> Members:
         status = status or ("AVAILABLE" if self.pin.whole_at else "CREATING")
-        return {**self.pin.note["backup"]["BackupDetails"], "BackupStatus": status}
+        details = self.pin.note["backup"]["BackupDetails"]
+        return {**details, "BackupStatus": status, **warning(self.lack)}
 
     def answer(self, status: str | None = None, *, encrypts: bool = True) -> Members:
         """Where nothing is encrypted, a stored SSEDescription only says what a table asked for."""

@@ -13,7 +13,7 @@ from stator_core.json_types import Members
 from stator_core.model.policies.moved_tables import for_new_stream
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.replicas.lost_replicas import barred_name
-from stator_core.model.replicas.marks import INCOMPLETE, RESTORED, marked, may_be_outdated
+from stator_core.model.replicas.marks import RESTORED, marked, may_be_outdated
 from stator_core.model.replicas.time_to_live import without_outdated
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import stream_label
@@ -94,7 +94,6 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     identifiers[source.identifier] = filled.identifier
     agreement = Agreement.of(source)
     expires_by = (without_outdated(source, agreement, now) if agreement else source).expires_by
-    filled = marked(filled, INCOMPLETE, source.marks.get(INCOMPLETE))
     if source.replication or may_be_outdated(source):
         filled = marked(filled, RESTORED, Mark(region_of(source.arn), now))
     return filled.changed(

@@ -11,8 +11,13 @@ import math
 from typing import Final
 
 from stator_core.clock import MILLISECONDS_MAX, milliseconds_of, stamp_at
-from stator_core.errors import InvalidExportTimeException, ValidationException
+from stator_core.errors import (
+    InvalidExportTimeException,
+    PointInTimeRecoveryUnavailableException,
+    ValidationException,
+)
 from stator_core.features.backups.archive.timelines import Moment, Window
+from stator_core.features.backups.requests import wholeness
 from stator_core.features.backups.requests.members import invalid
 from stator_core.features.backups.requests.recovery import required_window, why_unsure
 from stator_core.features.backups.transfers.members import (
@@ -22,6 +27,7 @@ from stator_core.features.backups.transfers.members import (
     known,
 )
 from stator_core.json_types import Members
+from stator_core.model.replicas.lacking import lack_at
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
 from stator_core.requests.members.constraints import Violations
@@ -138,7 +144,18 @@ def description(asked: Members, table: Table, now: float) -> Members:
     elif not created <= _milliseconds(shown.setdefault("ExportTime", now)) <= _milliseconds(now):
         raise InvalidExportTimeException("Export Time is invalid")
     own = {"TableArn": table.arn, "TableId": table.table_id}
-    return {**shown, **own, "StartTime": now, "DestinationType": "S3"}
+    warning = _checked_warning(asked, table, now)
+    return {**shown, **own, "StartTime": now, "DestinationType": "S3", **warning}
+
+
+def _checked_warning(asked: Members, table: Table, now: float) -> Members:
+    """Refuse a full export of a part of the items. Incremental ones add up, whenever they end."""
+    seconds = asked[PERIOD].get("ExportToTime", now) if PERIOD in asked else asked.get("ExportTime")
+    if seconds is None:
+        wholeness.check_now(table, PointInTimeRecoveryUnavailableException)
+    elif PERIOD not in asked:
+        wholeness.check_time(table, seconds, InvalidExportTimeException)
+    return wholeness.warning(lack_at(table, now if seconds is None else seconds))
 
 
 def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment, int]:

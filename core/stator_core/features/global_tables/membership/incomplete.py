@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from stator_core.model.replicas import lacking
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY, marked
 from stator_core.model.tables.replication import Mark
@@ -78,4 +79,4 @@ def dismissed(table: Table, agreement: Agreement | None, now: float) -> Table:
     """Forget the loss in the agreement, and return the table without its mark."""
     if agreement is not None:
         agreement.put(_FACT, None, now)
-    return marked(table, INCOMPLETE, None)
+    return lacking.noted(table, marked(table, INCOMPLETE, None), now)

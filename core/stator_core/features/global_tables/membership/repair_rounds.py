@@ -24,6 +24,10 @@ def begun(peer: Peer, now: float) -> Peer:
     return replace(peer, round=start + (start == peer.round))
 
 
+def drops_backlog(lag_seconds: float) -> bool:
+    return lag_seconds > BACKLOG_SECONDS_MAX
+
+
 def without_backlog(peer: Peer, now: float) -> Peer:
     return replace(begun(peer, now), since=peer.since + 1)
 

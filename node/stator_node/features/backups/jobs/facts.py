@@ -52,6 +52,7 @@ class RestoreFacts(CopyFacts, _Try):
     shown_seconds: float  # the target stays CREATING for at least so long
     is_filled: bool
     team: NotRequired[str]  # that has asked for it, and owns the target
+    incomplete: NotRequired[list[Any]]  # the target's mark, if the source lacked items
     settings: NotRequired[Json]  # the table whose settings the target gets at the end
 
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 from stator_core.clock import milliseconds_of
 from stator_core.errors import (
     BackupNotFoundException,
+    ContinuousBackupsUnavailableException,
     IdempotentParameterMismatchException,
     ServiceUnavailable,
     ValidationException,
 )
 from stator_core.features.backups.archive.timelines import RetainedPoint, Window
-from stator_core.features.backups.requests import backup, recovery, restore
+from stator_core.features.backups.requests import backup, recovery, restore, wholeness
 from stator_core.features.backups.requests.members import invalid, not_found, only
 from stator_core.json_types import Members
 from stator_core.model.tables.owner import FOR_TEAM, is_found
@@ -148,6 +149,8 @@ class StatorOperations:
             table = self._context.catalog.tables.get(names[0])
             if table is not None and not is_found(table.owner, body):
                 raise not_found(table.name)
+            if table is not None and not table.is_witness:  # CreateBackup finds no CREATING table.
+                wholeness.check_now(table, ContinuousBackupsUnavailableException)
             self._making.add(token)
             try:
                 made = await self._backups.make(*names, token)
@@ -170,7 +173,7 @@ class StatorOperations:
             if body.get("DryRun"):
                 definition = self._restores.check(source, body, caller)
                 feasible = {"Status": "FEASIBLE", "TableDefinition": definition}
-                return {"Restore": plan_of(source, body) | feasible}
+                return {"Restore": plan_of(source, source.lack, body) | feasible}
             # A repeat of this request may have come while the store was read.
             if (job := jobs.get(RESTORE, token)) is None:
                 facts = self._restores.prepare(source, body, caller)

@@ -8,13 +8,17 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from stator_core.errors import BackupInUseException, BackupNotFoundException
+from stator_core.errors import (
+    BackupInUseException,
+    BackupNotFoundException,
+    ContinuousBackupsUnavailableException,
+)
 from stator_core.features.backups.evidence import (
     PointEvidence,
     backup_deletion_requested,
     backup_expired,
 )
-from stator_core.features.backups.requests import backup, list_backups, recovery
+from stator_core.features.backups.requests import backup, list_backups, recovery, wholeness
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import source_table
 from stator_core.json_types import Members
@@ -70,6 +74,7 @@ class TableBackups:
 
     async def make(self, table_name: str, name: str, token: str | None = None) -> Backup:
         table, now = source_table(self._tables, table_name), self._context.clock.now()
+        wholeness.check_now(table, ContinuousBackupsUnavailableException)
         self._context.catalog.check_key(table)
         statistics = self._context.life.statistics(table)
         described = backup.described(table, statistics, name, now, machine.new_uuid().hex)

@@ -15,7 +15,7 @@ from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.features.global_tables.membership import membership, separation, strong
 from stator_core.features.global_tables.membership.deletion import replica_left
 from stator_core.json_types import Members
-from stator_core.model.replicas import memberships
+from stator_core.model.replicas import lacking, memberships
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.marks import FORGOTTEN, INCOMPLETE, SEPARATED
 from stator_core.model.tables.replication import Peer
@@ -231,6 +231,7 @@ def described(
     """Return the table as this agreement describes it, whichever its consistency."""
     describe = strong.described if agreement.is_strong else membership.described
     after = describe(separation.noted(table, agreement, now), agreement, endpoints, now, why)
+    after = lacking.noted(table, after, now)
     return after if Agreement.of(after) else memberships.left(after, agreement.me)
 
 

@@ -21,7 +21,7 @@ from stator_core.features.global_tables.membership import (
 )
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.features.operator_api.specs.table_steps import Step
-from stator_core.model.replicas import time_to_live
+from stator_core.model.replicas import lacking, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.guard import GUARDED
 from stator_core.model.tables.replication import Peer
@@ -84,12 +84,12 @@ class Controller:
         is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
         occasion, beginning, partners = self._occasion(agreement), [], agreement.partners()
-        awaits_expiries = self._awaits_expiries(agreement)
         for member in partners:
             peer, link = peer_of(table, member.region), context.links[member.key]
             assert peer is not None
             before, state = link.state, link_state(reports, table, peer)
-            link.state = state
+            lag = lacking.lag_seconds(agreement, member, state.lag_seconds, context.clock.now())
+            link.state = state._replace(lag_seconds=lag)
             was_filled = before and before.is_filled and not link.is_behind
             link.is_behind = copying.is_behind(
                 agreement, member, state.lag_seconds, context.clock.now()
@@ -102,10 +102,11 @@ class Controller:
                 received.append(member.key)
             if state.is_filled and link.knows(digest):
                 completed.append(peer.round)
-                is_due = awaits_expiries or link.occasion not in (None, occasion)
-                is_due &= agreement.me.state > State.ACTIVE  # A joining table begins no round.
+                # A member must hear that it has caught up before this one goes.
+                is_due = self._end_dropped(agreement, member) or self.owes_round(agreement, member)
                 if not (is_due or (is_deleting and state.pending)):
                     delivered.append(member.key)
+            self._note_dropped(agreement, member, peer, state)
             peers.append(following := self._next_round(agreement, member, peer, state))
             if following.round != peer.round and following.since == peer.since:
                 beginning.append(link)
@@ -124,6 +125,35 @@ class Controller:
             context.save(with_peers(table, peers), agreement, why)
         for link in beginning:  # Only now, because a round that could not be saved is still due.
             link.occasion = occasion
+
+    def owes_round(self, agreement: Agreement, member: Member) -> bool:
+        """Return whether this leaving replica has to offer a member its items once more."""
+        occasions = None, self._occasion(agreement)
+        is_due = self._context.links[member.key].occasion not in occasions
+        return agreement.me.state > State.ACTIVE and (is_due or self._awaits_expiries(agreement))
+
+    def _note_dropped(
+        self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
+    ) -> None:
+        """Tell all Regions of the backlog that `_next_round` drops, and of a pause since."""
+        now, backlog = self._context.clock.now(), lacking.dropped(agreement, member, agreement.me)
+        if backlog is None and repair_rounds.drops_backlog(state.lag_seconds):
+            backlog = lacking.Dropped(now - state.lag_seconds, now, peer.is_paused)
+        if backlog is not None:
+            backlog = backlog._replace(is_paused=peer.is_paused)
+            lacking.put_dropped(agreement, member, agreement.me, backlog, now)
+
+    def _end_dropped(self, agreement: Agreement, member: Member) -> bool:
+        """End the dropped backlogs that a completed round has replaced. Return whether any were.
+
+        That of a member which has gone needs a full replica's round from after its going.
+        """
+        me, link = agreement.me, self._context.links[member.key]
+        stands_in = incomplete.is_full(agreement, me) and link.occasion == self._occasion(agreement)
+        senders = [each for each in lacking.owed(agreement, member) if each == me or stands_in]
+        for sender in senders:
+            lacking.put_dropped(agreement, member, sender, None, self._context.clock.now())
+        return bool(senders)
 
     def _end_copy(self, agreement: Agreement, member: Member, peer: Peer, state: LinkState) -> None:
         """End a copy from or to this member, once it is complete or cannot go on.
@@ -178,7 +208,7 @@ class Controller:
         link, occasion = context.links[member.key], self._occasion(agreement)
         if link.occasion is None:
             link.occasion = occasion
-        if state.lag_seconds > repair_rounds.BACKLOG_SECONDS_MAX:
+        if repair_rounds.drops_backlog(state.lag_seconds):
             logger.warning("%s is a day behind, and will be filled again", member.region)
             return repair_rounds.without_backlog(peer, now)
         is_due = link.occasion != occasion or repair_rounds.is_old(peer, now)

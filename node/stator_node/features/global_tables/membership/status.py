@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from stator_core.features.global_tables import region_health
 from stator_core.json_types import Members
-from stator_core.model.replicas import settings
+from stator_core.model.replicas import lacking, settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.encryption import without_key
 from stator_core.model.tables.table import Table
@@ -70,6 +70,7 @@ class ReplicationStatus:
         problem = problem or self._strong.trouble(name, context.region)
         if not self._specs.missing(name):  # Each of those has its own reason.
             problem = problem or context.dropped.get(table.table_id) or advice.separated(table)
+        problem = problem or _behind(table)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
@@ -111,6 +112,13 @@ class ReplicationStatus:
         if problem and peer and table.expires_by:
             problem = Problem(problem.reason, f"{problem.message.rstrip('.')}. {EXPIRY_WAITS}")
         return shown | _shown(problem or _stalled(link) or _problem(member, contact, link) or plain)
+
+
+def _behind(table: Table) -> Problem | None:
+    if (lack := lacking.lack_of(table)) is None or lack.kind != lacking.BEHIND:
+        return None
+    until = "all items have been sent again" if lack.passes else "the link is resumed"
+    return Problem("Lagging", f"The table is {lacking.cause(lack)}, and lacks items until {until}")
 
 
 def _stalled(link: Link) -> Problem | None:

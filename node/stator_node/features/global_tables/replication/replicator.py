@@ -68,7 +68,7 @@ class Replicator:
         for each in self._current():
             link, report = (each.source.table().name, each.region), each.progress()
             latency, lag, pending = links.get(link, (0.0, 0.0, 0))
-            lag = max(lag, report.lag_seconds)
+            lag = max(lag, each.true_lag_seconds())
             links[link] = max(latency, each.latency), lag, pending + report.pending
         names = {
             "latency_seconds": "ReplicationLatency: how long the last change took to arrive",

@@ -19,6 +19,7 @@ from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import WRITES_MAX, Head, Write
 from stator_core.features.global_tables.membership import copying
 from stator_core.features.global_tables.membership.copying import Duty
+from stator_core.model.replicas import lacking
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.replicas.time_to_live import history_of, setting_version
 from stator_core.model.samples import Point, value
@@ -89,6 +90,13 @@ class Sender(BatchConsumer):
         problem = self._confirmation.problem() or self.problem
         status = self.position.fill_at is None, self._lag_seconds(), self._pending, problem
         return Progress(self.source.table().identifier, self.name, start, end - 1, *status)
+
+    def true_lag_seconds(self) -> float:
+        """Return the age of the oldest change that the peer lacks, also if that was dropped."""
+        agreement, waiting = Agreement.of(self.source.table()), self._lag_seconds()
+        if agreement is None or (member := agreement.in_region(self.region)) is None:
+            return waiting
+        return lacking.lag_seconds(agreement, member, waiting, self._clock.now())
 
     def confirmed_at(self, ttl_version: int) -> float:
         """Return when the peer last knew no later setting of time to live, and ask it again."""

@@ -5,9 +5,7 @@ from dataclasses import replace
 
 from stator_core.features.backups.requests import overrides, restore_all
 from stator_core.model.replicas.agreement import State
-from stator_core.model.replicas.marks import INCOMPLETE, marked
 from stator_core.model.replicas.time_to_live import SETTING
-from stator_core.model.tables.replication import Mark
 from stator_core.model.tables.table import Insight, ResourcePolicy, TimeToLive
 from stator_core.requests.tables import create_table
 from support.access.access_policies import deny, document
@@ -51,15 +49,15 @@ def test_what_named_the_old_stream_and_indexes_names_the_new():
     assert "/stream/*" in restore_all.with_settings(filled, source, 3000.0).policy_text(new)
 
 
-def test_a_replica_stays_incomplete_and_gets_no_time_to_live_that_had_ended():
+def test_a_replica_gets_no_time_to_live_that_had_ended():
     source = MUSIC.changed(time_to_live=TimeToLive("ends", "ENABLED", 1.0))
     agreement = agreement_at("east", source, east=State.LEAVING)
     agreement.put(SETTING, None, 2.0)
-    source = marked(replica(agreement, source), INCOMPLETE, mark := Mark("south", 1.0))
+    source = replica(agreement, source)
 
     table = restore_all.with_settings(MUSIC, source, 3.0)
 
-    assert (table.replication, table.expires_by, table.marks.get(INCOMPLETE)) == (None, None, mark)
+    assert (table.replication, table.expires_by) == (None, None)
 
 
 def test_a_table_has_its_own_policy_from_the_start_and_its_stream_s_at_the_end():

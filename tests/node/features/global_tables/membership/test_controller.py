@@ -3,9 +3,10 @@
 import asyncio
 
 from stator_core.clock import milliseconds_of
+from stator_core.model.replicas.lacking import lack_of
 from stator_core.model.replicas.settings import likeness_of, settings_of
 from stator_node.features.operator_api.change_requests import ChangeRequests
-from support.global_tables.virtual_regions import DAY, in_regions, linked, together, until
+from support.global_tables.virtual_regions import DAY, in_regions, linked, together, until, want
 from support.one_node import table_body
 from support.table_bodies import attributes, index, new_index
 from support.vectors import vector_index
@@ -266,3 +267,64 @@ async def test_a_table_that_is_guarded_in_one_region_is_in_all_and_still_replica
 
     assert east.table.is_guarded
     assert await west.held() == "a"
+
+
+async def drop_backlog(sender, receiver):
+    receiver.takes_items = False
+    await sender.put("b")
+    await asyncio.sleep(2)
+    await days_pass(2, *filter(None, sender.world.values()))
+
+
+async def lag_at(region):
+    """The greatest lag that the status shows, and that the metrics do."""
+    (shown,) = (await region.call("StatorDescribeReplication"))["Tables"]
+    (family,) = (it for it in region.plane.families() if it.name.endswith("_lag_seconds"))
+    in_status = max(each["LagSeconds"] for each in shown["Regions"])
+    return in_status, max(seconds for _, seconds in family.samples)
+
+
+@in_regions
+async def test_a_region_whose_backlog_was_dropped_shows_its_true_lag(west, east):
+    await linked(west, east)
+    await drop_backlog(west, east)
+    await west.put("c")
+    await days_pass(2, west, east)
+    await west.crash()
+    await asyncio.sleep(3)
+    assert all(4 * DAY < each < 4 * DAY + 60 for each in await lag_at(west))
+    assert west.table.replication.peers[0].since == 2
+    assert (await east.problems())["east"] == "Lagging"
+
+    east.takes_items = True
+    await asyncio.sleep(5)
+
+    assert (await lag_at(west), await east.problems(), await east.held()) == ((0, 0), {}, "abc")
+
+
+@in_regions
+async def test_a_sender_that_leaves_has_first_made_up_for_the_dropped_backlog(west, east):
+    await linked(west, east)
+    await drop_backlog(west, east)
+    want(west, east)
+    await asyncio.sleep(3)
+
+    east.takes_items = True
+    await together(east)
+
+    assert (await east.held(), lack_of(east.table)) == ("ab", None)
+
+
+@in_regions
+async def test_another_region_makes_up_for_the_backlog_of_one_that_is_given_up(west, east, south):
+    await linked(west, east, south)
+    await drop_backlog(west, east)
+    west.cut = {"east", "south"}
+    await south.steer("GIVE_UP", "west")
+    await asyncio.sleep(5)
+    assert lack_of(east.table).regions == "west"
+
+    east.takes_items = True
+    await asyncio.sleep(5)
+
+    assert (await east.held(), lack_of(east.table)) == ("ab", None)

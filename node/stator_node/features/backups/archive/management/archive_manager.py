@@ -17,11 +17,12 @@ from dataclasses import replace
 from typing import Any
 
 from stator_core.clock import stamp_at
-from stator_core.errors import ServiceUnavailable
+from stator_core.errors import ContinuousBackupsUnavailableException, ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window, horizon_of
 from stator_core.features.backups.evidence import PointEvidence, point_of_job
+from stator_core.features.backups.requests import wholeness
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
@@ -195,7 +196,9 @@ class ArchiveManager:
         if name in self.retained_points:
             return self.retained_points[name]
         async with self._fed(table) as (fed, timeline):
-            return self.retain(name, table, Moment(timeline, await self._moment(fed)), note)
+            moment = Moment(timeline, await self._moment(fed))
+            wholeness.check_now(self._existing(table), ContinuousBackupsUnavailableException)
+            return self.retain(name, table, moment, note)
 
     def retain(
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0

@@ -27,6 +27,7 @@ from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.policies.moved_tables import lapses
 from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.replication import Lack
 from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.storage.pool_key import PoolKeyRefused
@@ -283,7 +284,8 @@ class PoolRestores:
                 audit_tables.hand_on_policy(self._context, sources[plan.name])
                 audit_tables.leave_out(facts, sources[plan.name])  # It was made since the last try.
             else:
-                await self._start(job, plan, sources[plan.name])
+                lack = pool_plan.lack_in(sources[plan.name], plan, stored.backups)
+                await self._start(job, plan, sources[plan.name], lack)
         while not facts["has_records"]:
             children = self._children(job)
             if any(each.ended is None for each in children):
@@ -345,13 +347,15 @@ class PoolRestores:
         table = self._context.loader.table_of(failed)
         return table is not None and not table.is_being_filled and table.status != "DELETING"
 
-    async def _start(self, job: PoolRestoreJob, plan: TablePlan, table: Table) -> None:
+    async def _start(
+        self, job: PoolRestoreJob, plan: TablePlan, table: Table, lack: Lack | None
+    ) -> None:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
         source = Source(table, Moment(plan.timeline, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
-        self._tables.start_with_settings(source, maker, name, job.facts["try"])
+        self._tables.start_with_settings(source, lack, maker, name, job.facts["try"])
         await running_scheduler().next_slice(WorkClass.JOBS)
 
     def _activating(self) -> int:
@@ -372,6 +376,8 @@ class PoolRestores:
             if child.get("Status") == "COMPLETED" and child["TargetTableId"] not in living:
                 table["Warning"] = "it has been deleted since"
             table |= {"Status": child.get("Status", "WAITING"), "Items": child.get("Items", 0)}
+        if partial_tables := [name for name, each in children.items() if "Warning" in each]:
+            shown["Warning"] = f"Items may be missing in {some(partial_tables)}"
         done = sum(each["Percent"] for each in children.values())
         shown |= {
             "Status": "IN_PROGRESS",

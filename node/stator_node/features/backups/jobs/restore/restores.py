@@ -24,14 +24,16 @@ from stator_core.errors import (
     TableNotFoundException,
 )
 from stator_core.features.backups.archive.timelines import Moment
-from stator_core.features.backups.requests import backup, overrides, restore, restore_all
+from stator_core.features.backups.requests import backup, overrides, restore, restore_all, wholeness
 from stator_core.json_types import Members
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
+from stator_core.model.replicas.marks import INCOMPLETE, marked
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
 from stator_core.model.tables.encryption import KeyRefused
 from stator_core.model.tables.owner import FOR_TEAM, is_found
+from stator_core.model.tables.replication import Lack, Mark
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node import machine
@@ -90,7 +92,7 @@ class Restores:
 
     def prepare(self, source: Source, body: Members, caller: Caller) -> RestoreFacts:
         """Check a request, and retain its source. Raises DynamoDBError, StorageFailed."""
-        facts = self._facts(source, body, self.check(source, body, caller), caller)
+        facts = self._facts(source, source.lack, body, self.check(source, body, caller), caller)
         if body.get(FOR_TEAM) is not None:  # It is the source's owner, so the target stays theirs.
             facts["team"] = body[FOR_TEAM]
         return facts
@@ -100,28 +102,31 @@ class Restores:
         job = self._context.jobs.start(RESTORE, token, facts)
         return job, self._begin(job)
 
-    def start_with_settings(self, source: Source, caller: Caller, name: str, attempt: int) -> None:
+    def start_with_settings(
+        self, source: Source, lack: Lack | None, caller: Caller, name: str, attempt: int
+    ) -> None:
         """Start one table's job in a pool's restore. Raises StorageFailed.
 
         The table keeps its name and settings. A source without a timeline gives an empty table.
+        `lack` is that of its items, which may be of another time than the settings.
         """
         body = {"TargetTableName": source.table.name}
-        facts = self._facts(source, body, overrides.definition(source.table, body), caller)
+        facts = self._facts(source, lack, body, overrides.definition(source.table, body), caller)
         self._context.jobs.start(
             RESTORE, name, facts | {"try": attempt, "settings": to_json(source.table)}
         )
 
     def _facts(
-        self, source: Source, body: Members, definition: Members, caller: Caller
+        self, source: Source, lack: Lack | None, body: Members, definition: Members, caller: Caller
     ) -> RestoreFacts:
         logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
         table_id = str(machine.new_uuid())
-        return {
+        facts: RestoreFacts = {
             "table_id": table_id,
             "definition": definition,
             "caller": [caller.account, caller.region],
             "summary": restore.summary(source.table, source.backup_arn, source.seconds),
-            "told": plan_of(source, body),
+            "told": plan_of(source, lack, body),
             "moment": list(source.moment),
             "pin": self._retain(source, f"{RESTORE.name}-{table_id}"),
             "remote_arn": source.remote_arn,
@@ -129,6 +134,10 @@ class Restores:
             "shares": [],
             "is_filled": False,
         }
+        if lack is not None:
+            since = lack.since if lack.kind == INCOMPLETE else source.seconds
+            facts["incomplete"] = [lack.regions, since]
+        return facts
 
     def cancel(self, table_name: str) -> RestoreJob:
         """Cancel and return the restore that fills a table. Raises DynamoDBError, StorageFailed."""
@@ -206,12 +215,8 @@ class Restores:
     def _begin(self, job: RestoreJob) -> Table:
         facts = job.facts
         definition, summary = facts["definition"], facts["summary"]
-        if "settings" not in facts:
-            caller = Caller("", *facts["caller"])
-            return self._loader.begin(job, definition, caller, summary, partial(_for_team, facts))
-        guarded = partial(restore_all.guarded_as, source=from_json(facts["settings"]))
-        caller = RestoringCaller("", *facts["caller"])
-        return self._loader.begin(job, definition, caller, summary, guarded)
+        caller = (RestoringCaller if "settings" in facts else Caller)("", *facts["caller"])
+        return self._loader.begin(job, definition, caller, summary, partial(_as_target, facts))
 
     def _table_of(self, job: RestoreJob) -> Table:
         """Return the job's table. That of a pool's restore is created only now."""
@@ -280,7 +285,11 @@ class Restores:
         return reader
 
 
-def _for_team(facts: RestoreFacts, table: Table) -> Table:
+def _as_target(facts: RestoreFacts, table: Table) -> Table:
+    if "incomplete" in facts:
+        table = marked(table, INCOMPLETE, Mark(*facts["incomplete"]))
+    if "settings" in facts:
+        return restore_all.guarded_as(table, from_json(facts["settings"]))
     return table.changed(owner=facts.get("team", table.owner))
 
 
@@ -288,13 +297,14 @@ def _remote_point(job: CopyJob) -> str:
     return f"region-{job.facts['table_id']}"
 
 
-def plan_of(source: Source, body: Members) -> Members:
+def plan_of(source: Source, lack: Lack | None, body: Members) -> Members:
     """Return what StatorRestore says of a restore before it begins."""
     shown = {
         "TargetTableName": body["TargetTableName"],
         "SourceTableName": source.table.name,
         "SourceTableId": source.table.table_id,
         "RestoreDateTime": source.seconds,
+        **wholeness.warning(lack),
     }
     return shown | ({"SourceBackupArn": source.backup_arn} if source.backup_arn else {})
 

@@ -17,16 +17,20 @@ from functools import partial
 from stator_core.clock import last_stamp_at
 from stator_core.errors import (
     BackupNotFoundException,
+    InvalidRestoreTimeException,
+    PointInTimeRecoveryUnavailableException,
     ServiceUnavailable,
     TableNotFoundException,
     ValidationException,
 )
 from stator_core.features.backups.archive.latest_state import later_backups
 from stator_core.features.backups.archive.timelines import Moment, Window, beside
-from stator_core.features.backups.requests import backup, recovery
+from stator_core.features.backups.requests import backup, recovery, wholeness
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time, source_table
 from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.replicas.lacking import lack_at, lack_of
+from stator_core.model.tables.replication import Lack
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext
@@ -48,6 +52,11 @@ class Source:
     seconds: float
     backup_arn: str | None = None
     remote_arn: str | None = None
+
+    @property
+    def lack(self) -> Lack | None:
+        """Why the table lacked items then. A backup has the descriptor of its own time."""
+        return lack_of(self.table) if self.backup_arn else lack_at(self.table, self.seconds)
 
 
 def of_backup(found: Backup) -> Source:
@@ -87,7 +96,8 @@ class Sources:
     async def of_table(self, name: str, seconds: float | None, *, by_rules: bool = False) -> Source:
         """Find a moment of a table of this cluster.
 
-        `by_rules` applies the lag of `--strict`: DynamoDB's operations do, and Stator's do not.
+        `by_rules` applies the lag of `--strict`, and refuses a time at which items were on their
+        way: DynamoDB's operations do, and Stator's do not.
         """
         began = self._context.clock.monotonic()
         await self._refresh(source_table(self._context.catalog.tables, name), seconds)
@@ -114,7 +124,12 @@ class Sources:
         window = (
             self._context.window(table) if by_rules else self._context.archive_manager.window(table)
         )
-        return in_window(table, window, seconds)
+        source = in_window(table, window, seconds)
+        if seconds is None:
+            wholeness.check_now(table, PointInTimeRecoveryUnavailableException)
+        if by_rules:
+            wholeness.check_time(table, source.seconds, InvalidRestoreTimeException)
+        return source
 
     def _own_backup(self, arn: str) -> Source:
         if point := self._context.archive_manager.retained_points.get(backup.pin_name(arn)):
