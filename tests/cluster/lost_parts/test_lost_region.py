@@ -4,13 +4,14 @@ import contextlib
 import os
 import secrets
 import subprocess
+import urllib.request
 
 import pytest
 
 from cluster.features.test_regions import EU, NOTES, US, Endpoint, link
 from cluster.zones import Zones
 from docs.pages import ROOT, blocks
-from support.blackbox import STATOR, Stator, wait_for
+from support.blackbox import STATOR, Stator, free_port, wait_for
 from support.linked_regions import regions_flag, wait_for_replicas
 from support.machine import shell
 
@@ -108,7 +109,7 @@ def test_one_command_refills_a_lost_replica(start):
     run(STATUS, eu)
 
 
-def test_a_source_that_was_lost_during_a_fill_is_kept_and_merged(start):
+def lose_source_of_a_fill(start):
     # The delay keeps the new replica from counting as filled.
     eu, us = start(EU, "eu", "--table-delay-seconds=60"), start(US, "us")
     us.create()
@@ -118,6 +119,37 @@ def test_a_source_that_was_lost_during_a_fill_is_kept_and_merged(start):
     pause = {"Action": "PAUSE", "RegionName": EU}
     wait_for(lambda: us.call("StatorUpdateReplication", pause).error is None or None, "the fill")
     us.server.kill()
+    return eu
+
+
+def test_the_backup_of_an_incomplete_table_says_so_also_without_regions(start, tmp_path, request):
+    eu = lose_source_of_a_fill(start)
+    run(ACCEPT_LOSS, eu)
+    eu.server.kill()
+    eu = start(EU, "eu")
+    wait_for_replicas(eu, EU, "Notes", ())
+    arn = eu.surely("CreateBackup", NOTES | {"BackupName": "part"})["BackupDetails"]["BackupArn"]
+    wait_for(lambda: b"AVAILABLE" in eu.call("ListBackups", {}).text or None, "the backup")
+    (tmp_path / "plain").mkdir()
+    archive = f"--archive={(tmp_path / EU).as_uri()}", f"--archive-keys={tmp_path / 'keys'}"
+    metrics_port = free_port()
+    plain = Endpoint(Stator(tmp_path / "plain", *archive, f"--metrics-port={metrics_port}"))
+    request.addfinalizer(plain.server.kill)
+    plain.server.start()
+
+    def is_reported():
+        with urllib.request.urlopen(f"http://127.0.0.1:{metrics_port}/metrics") as answer:
+            return b"stator_replication_lacks_items{" in answer.read()
+
+    assert "Items may be missing" in run("stator archive list", plain)
+    assert "Items may be missing" in run(f"stator archive restore Copy --backup {arn}", plain)
+    assert is_reported()
+    run("stator regions dismiss-loss --table Copy", plain)
+    assert not is_reported()
+
+
+def test_a_source_that_was_lost_during_a_fill_is_kept_and_merged(start):
+    eu = lose_source_of_a_fill(start)
 
     assert "--accept-loss" in run(GIVE_UP, eu, code=1)
     assert "Incomplete" in run(ACCEPT_LOSS, eu)

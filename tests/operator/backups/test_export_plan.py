@@ -190,3 +190,14 @@ def test_no_export_begins_before_the_pools_clock_has_reached_its_run_or_while_su
     assert scheduled.after(10) == []
     scheduled.body["spec"]["suspend"] = False
     assert scheduled.after(0) == [(0, DAY)]
+
+
+def test_an_export_of_an_incomplete_table_says_so_and_its_chain_goes_on():
+    scheduled = Scheduled()
+    scheduled.outcome["Warning"] = "Items may be missing"
+
+    assert scheduled.after(0) == [-0.001]
+    assert scheduled.said("Succeeded").startswith("True Incomplete: the full export")
+    del scheduled.outcome["Warning"]
+    assert scheduled.after(DAY) == [(0, DAY)]
+    assert scheduled.said("Succeeded").startswith("True Completed")

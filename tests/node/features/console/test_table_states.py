@@ -130,3 +130,18 @@ def test_the_deletions_dialog_promises_only_what_the_server_has_said():
 
     assert "you can undelete it" in shown(overview.overview, StatorListDeletedTables=keeping).text
     assert "may be gone for good" in shown(overview.overview).text
+
+
+def test_a_backup_or_export_that_lacks_items_says_so():
+    backup = {"BackupArn": "arn", "BackupName": "b", "TableName": "Music", "Warning": HOSTILE}
+    backup |= {"BackupStatus": "AVAILABLE", "BackupCreationDateTime": 0}
+    export = {"ExportArn": "table/Music/export/1", "ExportStatus": "COMPLETED", "Warning": "A part"}
+
+    page = shown(
+        backups.of_all,
+        ListBackups={"BackupSummaries": [backup]},
+        ListExports={"ExportSummaries": [export]},
+        DescribeExport={"ExportDescription": export},
+    )
+
+    assert f"Incomplete {HOSTILE}" in page.text and "Incomplete A part" in page.text

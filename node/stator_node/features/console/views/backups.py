@@ -54,8 +54,9 @@ async def restore_to_second(visit: Visit) -> web.Response:
 @routes.post("/tables/{table}/backups")
 async def create(visit: Visit) -> web.Response:
     name = visit.required("name", "The backup's name")
-    await visit.api("CreateBackup", TableName=visit.table, BackupName=name)
-    return back(visit, "backups", f"The backup {name} has all writes up to now.")
+    made = await visit.api("CreateBackup", TableName=visit.table, BackupName=name)
+    said = "is incomplete" if "Warning" in made["BackupDetails"] else "has all writes up to now"
+    return back(visit, "backups", f"The backup {name} {said}.")
 
 
 @routes.post("/tables/{table}/backups/export")
