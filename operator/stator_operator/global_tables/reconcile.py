@@ -19,7 +19,7 @@ from stator_operator.global_tables.request import (
 )
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.supervisor_client import path_of
-from stator_operator.tables.object import supervisor_entry
+from stator_operator.tables.object import supervisor_entry, table_object
 from stator_operator.teams.shares import NO_ACCESS
 
 # For these an object has nothing to leave, or nobody who could do it.
@@ -57,7 +57,8 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     if "region" not in spec:
         raise Blocked("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
     own = spec["region"]["name"]
-    request = replicas_request(body, own)
+    leaves = is_ending(body) and not await _goes_with_table(context)
+    request = replicas_request(body, own, leaves=leaves)
     if (team := context.team(its_pool)) is not None:
         if is_ending(body):  # It can leave by the endpoints that the pool already has.
             request["Regions"] = [each | {"Endpoint": ""} for each in request["Regions"]]
@@ -72,6 +73,15 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     if is_ending(body) and not has_to_leave(table):
         return None
     return status.outcome(body, pool, own, table)
+
+
+async def _goes_with_table(context: ReconcileContext) -> bool:
+    """Return whether the replica is deleted with its Table, so that it need not leave.
+
+    The other Regions would take its leaving for the loss of a copy, and keep their tables.
+    """
+    tables = [table_object(found) for found in await context.tables(context.table_name)]
+    return bool(tables) and all(table.is_ending and table.deletes_items for table in tables)
 
 
 async def _record(

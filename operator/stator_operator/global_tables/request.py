@@ -35,13 +35,13 @@ def speaker_of(body: Object, namesakes: list[Object]) -> str:
     return min(map(rank, (body, *namesakes)))[-1]
 
 
-def replicas_request(body: Object, own: str) -> Object:
+def replicas_request(body: Object, own: str, *, leaves: bool) -> Object:
     """Return the body of StatorWantReplicas. A Region that wants no part leaves itself out.
 
     Of a strong table's replicas only the one that remains asks for the end: the first would win.
     """
     regions, kept = body["spec"]["regions"], body["spec"].get("keepOnly")
-    is_out = is_ending(body) or (kept is not None and own not in (kept, witness_of(body)))
+    is_out = leaves or (kept is not None and own not in (kept, witness_of(body)))
     asked = {
         "TableName": body["spec"]["tableName"],
         "Regions": [

@@ -90,6 +90,18 @@ class Regions:
             await asyncio.sleep(0.3)
         raise AssertionError(found)
 
+    async def until_gone(self, *objects):
+        """Reconcile the GlobalTables and Tables, until these clusters have none of these kinds."""
+        for _ in range(100):
+            for kept in self.kept:
+                await kept.look(KIND)
+                await kept.until(lambda: True)
+            left = [found for kept, kind in objects for found in kept.server.of(kind)]
+            if not left:
+                return
+            await asyncio.sleep(0.5)
+        raise AssertionError([found["status"]["conditions"] for found in left[::-1]])
+
 
 def play_regions(scene, *more, witness=None):
     async def played():
@@ -283,6 +295,46 @@ def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region(
         assert "givenUp" in condition_of(await eu.look(KIND, "two"), "Replicating")["message"]
         put(eu, "two", givenUp=US)
         assert await eu.look(KIND, "two") is None
+
+    play_regions(scene)
+
+
+def test_a_teardown_in_all_clusters_leaves_no_table():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        for kept in (eu, us):
+            kept.observer.sole.rename_seconds = RENAME_SECONDS
+            await delete(kept)
+        await regions.until("Active", "Active")
+        await asyncio.sleep(RENAME_SECONDS / 2)
+
+        for kept in (eu, us):
+            await delete(kept, "Table", "music")
+            await asyncio.sleep(1)
+
+        await regions.until_gone((eu, KIND), (us, KIND), (eu, "Table"), (us, "Table"))
+        assert eu.cluster.catalog.tables == us.cluster.catalog.tables == {}
+
+    play_regions(scene)
+
+
+def test_a_cluster_that_keeps_its_table_gets_the_writes_of_one_that_is_torn_down():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        regions.carries_items = False
+        await write(eu, "Nina")
+
+        await delete(eu)
+        await delete(eu, "Table", "music")
+        await eu.until(lambda: eu.cluster.catalog.tables["Music"].shown_status == "DELETING")
+        await delete(us)
+        await regions.until("Stalled", "Leaving")
+        await asyncio.sleep(5)
+        await regions.until("Stalled", "Leaving")
+        regions.carries_items = True
+
+        await regions.until_gone((eu, KIND), (us, KIND), (eu, "Table"))
+        assert (eu.cluster.catalog.tables, await artists(us)) == ({}, {"Nina"})
 
     play_regions(scene)
 

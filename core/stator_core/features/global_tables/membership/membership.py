@@ -1,8 +1,9 @@
 """How replicas join and leave, and the descriptor that follows from their agreement.
 
 Invariants: only a member in DELETING loses its data, and only if `deletion.py` allows it; a replica
-that was made serves no client until it is filled; one that leaves offers all that it holds once
-more, and goes when every peer has it.
+that begins empty serves no client until it is filled; one that leaves or is deleted offers all that
+it holds once more, and goes when every peer has it. If no full member stays, it also waits for the
+others' last rounds.
 """
 
 from __future__ import annotations
@@ -89,24 +90,60 @@ def advance(
     to which its own round is over.
     """
     me, partners = agreement.me, agreement.partners()
-    lacks_index = me.is_made and any(it.backfilling is not None for it in table.global_indexes)
+    lacks_index = any(index.backfilling is not None for index in table.global_indexes)
     if me.state is State.FILLING and table.status == "ACTIVE" and not lacks_index:
-        sources = [each for each in partners if each.key == me.source] or partners
-        if all(it.key in received and (me.is_made or it.key in delivered) for it in sources):
+        sources = [member.key for member in partners if member.key == me.source]
+        sources = sources or [member.key for member in partners]
+        has_items = all(key in received for key in sources)
+        if has_items and (begins_empty(agreement) or all(key in delivered for key in sources)):
             agreement.move(me.key, State.FILLED)
     elif me.state is State.FILLED and table.status == "ACTIVE":
         agreement.move(me.key, State.ACTIVE)
-    elif me.state >= State.LEAVING and all(each.key in delivered for each in partners):
-        # A replica that loses its last source while it is FILLING counts as incomplete.
-        is_needed = any(each.state is State.FILLING for each in partners)
-        if me.state is State.DELETING:  # Its deletion may count on a Region that it has invited.
-            invited = (each for each in agreement.others() if each.state is State.INVITED)
-            is_needed |= any(each.source == me.key for each in invited)
-        if not is_needed or incomplete.full_others(agreement):
-            agreement.move(me.key, State.GONE)
+    elif me.state >= State.LEAVING and _may_go(agreement, received, delivered):
+        agreement.move(me.key, State.GONE)
     for each in agreement.others():
         if each.state is State.INVITED and agreement.is_gone(each.source):
             agreement.move(each.key, State.GONE)
+
+
+def _may_go(agreement: Agreement, received: Container[str], delivered: Container[str]) -> bool:
+    """Return whether this member, which leaves or is deleted, has nothing more to give or take."""
+    if not all(member.key in delivered for member in agreement.partners()):
+        return False
+    if any(member.state <= State.ACTIVE for member in incomplete.full_others(agreement)):
+        return True  # That one takes what the others have to give, and fills the new ones.
+    me = agreement.me
+    is_deleted = me.state is State.DELETING
+    for member in agreement.partners():
+        # A replica that loses its last source while it is FILLING counts as incomplete.
+        if member.state is State.FILLING:
+            return False
+        # One that is deleted goes only in favour of a member, so it goes first.
+        if member.state is State.DELETING and not is_deleted:
+            return False
+        if member.state >= State.LEAVING and member.key not in received:
+            return False
+    invited = (member for member in agreement.others() if member.state is State.INVITED)
+    return not (is_deleted and any(member.source == me.key for member in invited))
+
+
+def accept_merge(agreement: Agreement, member: Member, now: float) -> None:
+    """Note that a person lets this member join with the items that it has."""
+    agreement.put(f"merges:{member.key}", True, now)
+
+
+def is_merged(agreement: Agreement) -> bool:
+    return agreement.get(f"merges:{agreement.own}") is True
+
+
+def begins_empty(agreement: Agreement) -> bool:
+    """Return whether this member gets all its items from the others, and is closed until then.
+
+    A write that has raced its closing is kept, and reaches them by its first round. A table that
+    joins a strong one has nothing to get, so it stays open unless it was made for that.
+    """
+    me = agreement.me
+    return me.is_made if agreement.is_strong else bool(me.source) and not is_merged(agreement)
 
 
 def described(
@@ -128,7 +165,7 @@ def described(
     if agreement.partners():
         table = marked(table, NOT_DELETED, None)
     table = with_stream(table, now)
-    if me.is_made and was < State.FILLED and me.state == State.FILLED:
+    if begins_empty(agreement) and was < State.FILLED and me.state == State.FILLED:
         table = announced(table)
     peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
     due: set[str] = set()
@@ -138,13 +175,14 @@ def described(
         # Its first round had only some items, and another new replica may yet lose its source.
         due |= {each.region for each in agreement.partners() if each.state is State.FILLING}
     peers = [repair_rounds.begun(each, now) if each.region in due else each for each in peers]
+    is_unfilled = begins_empty(agreement) and me.state < State.FILLED
     replication = Replication(
         me.region,
         tuple(peers),
         repair_rounds.forgets_before(agreement, now),
         agreement.stored(),
         status=table_status(agreement),
-        is_closed=me.state is State.DELETING or (me.is_made and me.state < State.FILLED),
+        is_closed=me.state is State.DELETING or is_unfilled,
         shown=shown_members(agreement),
     )
     return table.changed(replication=replication, parted=ALONE if peers else table.parted)
@@ -164,8 +202,6 @@ def _parted(table: Table, before: Agreement, after: Agreement, now: float, why: 
         table = incomplete.given_up(table, before, after, now)
     if why == GIVEN_UP and table.marks.get(ONLY_FULL_COPY):
         table = table.changed(parted=why)  # Even if it never heard that another had joined.
-    elif before.me.state is State.LEAVING:
-        why = LEFT
     table = time_to_live.without_outdated(table, after, now)
     if table.replication and table.replication.is_closed:
         table = announced(table)
@@ -204,7 +240,7 @@ def table_status(agreement: Agreement) -> str | None:
     me = agreement.me
     if me.state is State.DELETING:
         return "DELETING"
-    if me.is_made and me.state < State.ACTIVE:
+    if begins_empty(agreement) and me.state < State.ACTIVE:
         return "CREATING"
     fills = any(it.source == me.key and it.state < State.ACTIVE for it in agreement.others())
     return "UPDATING" if fills or me.state is not State.ACTIVE else None

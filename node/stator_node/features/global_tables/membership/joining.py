@@ -254,7 +254,7 @@ def accept(
     `merged` is as for `items_obstacle`, and `owner` is that of the table that invites.
     Raises DynamoDBError, which ends the invitation unless it is a server's error.
     """
-    merges = agreement.get(f"merges:{agreement.own}") is True
+    merges = membership.is_merged(agreement)
     context.replicating.check_able()
     table, me = context.tables.get(name), agreement.me
     if me.region != context.region:
@@ -287,9 +287,12 @@ def accept(
     elif problem := _key_obstacle(context, table):
         return problem
     else:
-        problem = items_obstacle(summary_with_items(table, found), context.region, merged)
+        summary = summary_with_items(table, found)
+        problem = items_obstacle(summary, context.region, merged)
         if problem and not (merges or agreement.is_strong):  # A strong table makes its own check.
             return problem
+        if summary.has_items and table.table_id in merged:
+            membership.accept_merge(agreement, me, context.clock.now())
         own_key = {"key:": settings.settings_of(table).get("key:")}
         settings.override(agreement, me.key, own_key, context.clock.now())
     agreement.move(me.key, State.FILLING)

@@ -174,7 +174,7 @@ class ReplicaChanges:
             raise ValidationException(
                 f"Table {name} already has a replica in {region}. If that is lost, give it up first"
             )
-        agreement.put(f"merges:{member.key}", True, context.clock.now())
+        membership.accept_merge(agreement, member, context.clock.now())
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:
@@ -190,8 +190,11 @@ class ReplicaChanges:
             if (await self._ask_to_leave(region, asked)).get("leaves") != member.key:
                 raise bad_answer(region)
         if agreement := Agreement.of(context.tables.get(name)):
+            table = context.tables[name]
+            if member.key == agreement.own and not keeps:
+                table = deletion.begun(table, agreement, asked_at=math.inf)
             agreement.move(member.key, State.LEAVING if keeps else State.DELETING)
-            context.save(context.tables[name], agreement)
+            context.save(table, agreement)
 
     async def _ask_to_leave(self, region: str, asked: Members) -> Members:
         """Ask a Region to remove its replica, after a harmless question that tests the link.

@@ -31,7 +31,7 @@ def test_afterwards_it_is_deleted_only_in_favour_of_a_full_replica_that_stays(th
     table = replica(agreement := agreement_at("east", east=State.DELETING, north=third))
     table = replica(agreement, membership.give_up(table, agreement, ["west"], NOW))
 
-    membership.advance(agreement, table, (), {"north"})
+    membership.advance(agreement, table, {"north"}, {"north"})
     table = membership.described(table, agreement, {}, NOW, membership.LEFT)
 
     assert (table.status == "DELETING") == (State.FILLED <= third <= State.LEAVING)

@@ -9,23 +9,56 @@ from support.global_tables.agreements import MUSIC, agreement_at, replica
 from support.table_bodies import DAY, NOW
 
 
-@pytest.mark.parametrize(
-    "is_made, received, delivered, state",
-    [
-        (True, {"north"}, {"west"}, State.FILLING),
-        (True, {"west"}, (), State.FILLED),
-        (False, {"west"}, (), State.FILLING),
-        (False, {"west"}, {"west"}, State.FILLED),
-    ],
-)
-def test_it_is_filled_when_it_has_its_sources_items_and_the_source_has_its_own(
-    is_made, received, delivered, state
-):
+@pytest.mark.parametrize("is_made", [False, True])
+@pytest.mark.parametrize("received, is_filled", [({"north"}, False), ({"west"}, True)])
+def test_an_empty_table_is_closed_until_it_has_its_sources_items(is_made, received, is_filled):
     agreement = agreement_at("east", is_made=is_made, east=State.FILLING, north=State.ACTIVE)
 
-    membership.advance(agreement, MUSIC, received, delivered)
+    membership.advance(agreement, MUSIC, received, ())
 
-    assert agreement.me.state is state
+    table = replica(agreement)
+    assert agreement.me.state is (State.FILLED if is_filled else State.FILLING)
+    assert (table.is_served, table.shown_status) == (is_filled, "CREATING")
+
+
+@pytest.mark.parametrize("delivered, state", [((), State.FILLING), ({"west"}, State.FILLED)])
+def test_a_merged_table_serves_and_is_filled_when_the_source_has_its_items_too(delivered, state):
+    agreement = agreement_at("east", is_made=False, east=State.FILLING)
+    membership.accept_merge(agreement, agreement.me, NOW)
+
+    membership.advance(agreement, MUSIC, {"west"}, delivered)
+
+    assert (agreement.me.state, replica(agreement).is_served) == (state, True)
+
+
+@pytest.mark.parametrize(
+    "own, other, received, goes",
+    [
+        (State.LEAVING, State.ACTIVE, (), True),
+        (State.LEAVING, State.LEAVING, (), False),
+        (State.LEAVING, State.LEAVING, {"west"}, True),
+        (State.LEAVING, State.DELETING, {"west"}, False),
+        (State.DELETING, State.LEAVING, {"west"}, True),
+        (State.DELETING, State.DELETING, (), False),
+        (State.DELETING, State.DELETING, {"west"}, True),
+    ],
+)
+def test_it_waits_for_a_partner_that_goes_too_unless_a_full_one_stays(own, other, received, goes):
+    for third, has_gone in ((State.GONE, goes), (State.ACTIVE, True), (State.FILLING, False)):
+        agreement = agreement_at("east", west=other, east=own, north=third)
+
+        membership.advance(agreement, MUSIC, received, {"west", "north"})
+
+        assert agreement.is_gone("east") == (has_gone or other is State.ACTIVE)
+
+
+@pytest.mark.parametrize("gone, parted", [("west", membership.ALONE), ("east", "GivenUp")])
+def test_it_has_not_left_unless_it_has_handed_over(gone, parted):
+    table = replica(agreement := agreement_at("east", east=State.LEAVING))
+
+    agreement.move(gone, State.GONE)
+
+    assert replica(agreement, table).parted == parted
 
 
 def test_without_its_source_it_waits_for_all_others():

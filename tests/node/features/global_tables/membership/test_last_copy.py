@@ -303,3 +303,40 @@ async def test_it_does_not_count_on_an_answer_from_before_the_third_joined(west,
 
     await together(east)
     assert await east.held() == "a"
+
+
+@pytest.mark.parametrize("way", ["leaves", "is deleted"])
+@in_regions
+async def test_two_regions_that_go_at_once_hand_over_a_backlog(way, west, east):
+    await linked(west, east)
+    west.takes_items = False
+    await east.put("b")
+    want(west)
+    want(east) if way == "leaves" else await east.call("DeleteTable")
+    await asyncio.sleep(10)
+    assert (await west.problems(), await east.problems()) == ({}, {"west": "Stalled"})
+
+    west.takes_items = True
+
+    await together(west)
+    await (together(east) if way == "leaves" else until(lambda: east.table is None))
+    assert await west.held() == "ab"
+
+
+@in_regions
+async def test_those_that_leave_hand_on_what_a_lost_region_had_sent_to_one(west, east, south):
+    await linked(west, east, south)
+    south.cut, south.takes_items = {"west"}, False
+    for region in (west, east):
+        want(region)
+    await asyncio.sleep(5)
+    await south.put("b")
+    await asyncio.sleep(1)
+    south.cut, west.takes_items = {"west", "east"}, False
+
+    await west.steer("GIVE_UP", "south")
+    await asyncio.sleep(5)
+    west.takes_items = True
+
+    await together(west)
+    assert await west.held() == "ab"

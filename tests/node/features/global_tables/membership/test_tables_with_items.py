@@ -151,3 +151,60 @@ async def test_an_item_in_any_partition_of_a_cluster_is_found(west):
         await join(west, east)
         await together(west, east)
         assert await east.held() == "a"
+
+
+@pytest.mark.parametrize("way", ["object", "object that allows a merge", "CreateGlobalTable"])
+@in_regions
+async def test_an_empty_table_is_closed_until_it_is_filled(way, west, east):
+    await linked(west)
+    await east.create()
+    east.takes_items = False
+    merged = [east.table.table_id] * ("merge" in way)
+
+    await (wanting(west, east, MergeTableIds=merged) if "object" in way else join(west, east))
+    await asyncio.sleep(2)
+
+    assert (await east.shown())["TableStatus"] == "CREATING"
+    assert "ResourceNotFound" in await refusal(east.held())
+    east.takes_items = True
+    await together(west, east)
+    assert await east.held() == "a"
+
+
+@pytest.mark.parametrize("way", ["object", "command"])
+@in_regions
+async def test_a_table_that_is_merged_serves_meanwhile(way, west, east):
+    await linked(east)
+    await west.create()
+    await west.put("b")
+    west.takes_items = False
+
+    merged = [west.table.table_id]
+    await (wanting(west, east, MergeTableIds=merged) if way == "object" else merge(east, west))
+    await asyncio.sleep(2)
+
+    assert ((await west.shown())["TableStatus"], await west.held()) == ("UPDATING", "b")
+    west.takes_items = True
+    await together(west, east)
+    assert await west.held() == await east.held() == "ab"
+
+
+@in_regions
+async def test_a_write_that_races_the_check_for_items_is_kept(west, east):
+    checks = []
+
+    async def empty_until_the_invitation(_):
+        checks.append(None)
+        if len(checks) == 2:
+            await east.put("b")
+        return True
+
+    await linked(west)
+    await east.create()
+    east.plane.is_empty = empty_until_the_invitation
+
+    await join(west, east)
+
+    await together(west, east)
+    await asyncio.sleep(2)
+    assert await west.held() == await east.held() == "ab"
