@@ -45,6 +45,7 @@ from stator_node.features.global_tables.membership.context import (
     new_key,
     peer_of,
 )
+from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 
 logger = logging.getLogger(__name__)
@@ -54,9 +55,12 @@ LONG_ABSENCE_SECONDS = 3_600.0
 
 
 class Exchange:
-    def __init__(self, context: RegionsContext, specs: GlobalTableSpecs) -> None:
+    def __init__(
+        self, context: RegionsContext, specs: GlobalTableSpecs, controller: Controller
+    ) -> None:
         self._context = context
         self._specs = specs
+        self._controller = controller
         self._boot = new_key()
 
     async def talk(self, region: str, contact: Contact) -> None:
@@ -148,13 +152,16 @@ class Exchange:
 
     def _message(self, table: Table, agreement: Agreement, member: Member) -> Members:
         link, peer = self._context.links[member.key], peer_of(table, member.region)
+        is_filled = link.state is not None and link.state.is_filled and not link.is_behind
+        # A member that leaves too goes on this word, so it must be about the last round.
+        is_early = member.state > State.ACTIVE and self._controller.owes_round(agreement, member)
         message: Members = {
             "from": agreement.own,
             "to": member.key,
             "table_id": member.table_id,
             "added": member.added,
             "digest": agreement.digest(),
-            "filled": link.state is not None and link.state.is_filled and not link.is_behind,
+            "filled": is_filled and not is_early,
             "drained": link.drained_after == count_gone(agreement),
             "paused": peer is not None and peer.is_paused,
         }

@@ -50,8 +50,8 @@ class GlobalTables:
         self._context = context
         self._tasks = Tasks()
         self._specs = GlobalTableSpecs(context)
-        self._exchange = Exchange(context, self._specs)
         self._controller = Controller(context, self._tasks)
+        self._exchange = Exchange(context, self._specs, self._controller)
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
         self._status = ReplicationStatus(context, self._specs, self._strong, self._controller)

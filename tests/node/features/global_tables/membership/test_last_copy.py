@@ -332,11 +332,12 @@ async def test_those_that_leave_hand_on_what_a_lost_region_had_sent_to_one(west,
     await asyncio.sleep(5)
     await south.put("b")
     await asyncio.sleep(1)
-    south.cut, west.takes_items = {"west", "east"}, False
+    south.cut = {"west", "east"}
+    east.running[0].cancel()  # It still answers, but begins no round.
 
     await west.steer("GIVE_UP", "south")
     await asyncio.sleep(5)
-    west.takes_items = True
+    await east.crash()
 
     await together(west)
     assert await west.held() == "ab"
