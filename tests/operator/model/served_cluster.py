@@ -1,5 +1,7 @@
 """The model of Kubernetes behind a `FakeApi`, so that the whole operator can work on it."""
 
+import asyncio
+
 from fake_api import FakeApi, copied
 from model.cluster import Kubernetes, Pod, name_of
 from model.objects import collect_garbage, key_of
@@ -24,10 +26,26 @@ def with_defaults(value, schema):
 
 
 class DefaultingApi(FakeApi):
-    """Also fills in creation times and the defaults of the CRDs."""
+    """Also fills in creation times and the defaults of the CRDs. Each change sets `changed`."""
+
+    def __init__(self, **settings):
+        super().__init__(**settings)
+        self.changed = asyncio.Event()
+
+    def remove(self, plural, namespace, name):
+        self.changed.set()
+        super().remove(plural, namespace, name)
+
+    def cut_watches(self):
+        self.changed.set()
+        super().cut_watches()
+
+    def defaulted(self, body):
+        return with_defaults(body, SCHEMAS.get(body["kind"], {}))
 
     def put(self, body):
-        body = with_defaults(body, SCHEMAS.get(body["kind"], {}))
+        self.changed.set()
+        body = self.defaulted(body)
         metadata = {"creationTimestamp": self.timestamp()} | body["metadata"]
         return super().put(body | {"metadata": metadata})
 

@@ -55,8 +55,12 @@ def key_in(secret):
     return AccessKey(*(base64.b64decode(each).decode() for each in entries))
 
 
-def _summary(body):
-    conditions = [each for each in conditions_of(body or {}) if each["status"] != "True"]
+def _is_telling(condition):
+    return condition["status"] != "True" or condition["type"] in ("Reconciling", "Stalled")
+
+
+def summary_of(body):
+    conditions = [each for each in conditions_of(body or {}) if _is_telling(each)]
     return [f"{it['type']}={it['status']} {it['reason']} {it.get('message')}" for it in conditions]
 
 
@@ -124,10 +128,10 @@ class Judge:
             elif found and is_done(found):
                 self._check_result(wish, found)
             elif not people.is_intruder(wish):
-                yield f"{wish} says {_summary(found)}"
+                yield f"{wish} says {summary_of(found)}"
         for wish in people.past:
             if wish.key not in people.wishes and (found := people.found(wish)):
-                yield f"the deleted {wish} stays, and says {_summary(found)}"
+                yield f"the deleted {wish} stays, and says {summary_of(found)}"
 
     def _check_result(self, wish, found):
         if wish.kind not in RESULTS:
@@ -150,7 +154,7 @@ class Judge:
 
     async def _tables(self):
         for name, data in self._people.tables.items():
-            items = _ids(await self._ask("Scan", data.pool, TableName=name, ConsistentRead=True))
+            items = ids_of(await self._ask("Scan", data.pool, TableName=name, ConsistentRead=True))
             require(data.items <= items, "items are gone", f"{name} lacks {data.items - items}")
             require(items <= data.sent, "a table has wrong items", f"{name}: {items - data.sent}")
             if not data.table_id:
@@ -217,7 +221,7 @@ class Judge:
                 yield f"{wish} has lost its position, and skipped {sorted(lost)}"
         for wish in self._people.of("GlobalTable"):
             there = await self._run.client.call(self._run.abroad, "Scan", TableName=wish.table_name)
-            if lost := self._people.tables[wish.table_name].items - _ids(there):
+            if lost := self._people.tables[wish.table_name].items - ids_of(there):
                 yield f"{wish} has not replicated {sorted(lost)}"
 
     async def _check_archive(self):
@@ -232,5 +236,5 @@ class Judge:
         require(made <= asked, "finished work is repeated", made - asked)
 
 
-def _ids(page):
+def ids_of(page):
     return {each["id"]["S"] for each in page["Items"]}

@@ -128,15 +128,22 @@ class People:
     def follow_conditions(self):
         """Where a condition names two ways on, take the one that leads to what Git has."""
         for wish in self.of("Table"):
-            found = self.found(wish) or {}
-            says = " ".join(each.get("message", "") for each in conditions_of(found))
-            for name, value in re.findall(r"annotate this Table (\S+)=([\w-]+)", says):
+            for name, value in offered_annotations(self.found(wish) or {}):
                 has_existed = self.tables[wish.table_name].table_id
                 if not (name.endswith("start-empty") and has_existed):
-                    self._annotate(wish, name, value)
+                    annotate(self._run, self._server, wish.key, name, value)
 
-    def _annotate(self, wish, name, value):
-        annotated = merged(self.found(wish), {"metadata": {"annotations": {name: value}}})
-        if annotated != self.found(wish):
-            self._run.note(f"a person annotates {wish} with {name}={value}")
-            self._server.put(annotated)
+
+def messages_of(body):
+    return " ".join(each.get("message", "") for each in conditions_of(body))
+
+
+def offered_annotations(table):
+    return re.findall(r"annotate this Table (\S+)=([\w-]+)", messages_of(table))
+
+
+def annotate(run, server, key, name, value):
+    annotated = merged(server.objects[key], {"metadata": {"annotations": {name: value}}})
+    if annotated != server.objects[key]:
+        run.note(f"a person annotates {'/'.join(key)} with {name}={value}")
+        server.put(annotated)

@@ -47,7 +47,8 @@ class OperatedRun(run.Run):
         self.cluster = ServedKubernetes(
             self.server, HOME, machines, self.world.random, self.kubelet
         )
-        self.operator, self.judge = Operator(self), Judge(self)
+        self.operator, self.judge = Operator(self, self.server), Judge(self)
+        self.operator.on_write, self.operator.given_up = self._save_etcd, self.kubelet.given_up
         self.snapshots = []  # for each step, those after each write
         main = self.start(self._main())
         return self.start(self._control(main))
@@ -64,7 +65,7 @@ class OperatedRun(run.Run):
     def snapshot(self):
         return Snapshot(self.now, list(self.server.objects.values()), dict(self.people.wishes))
 
-    def save_etcd(self):
+    def _save_etcd(self):
         if self.snapshots:
             self.snapshots[-1].append(self.snapshot())
 
@@ -104,12 +105,12 @@ class OperatedRun(run.Run):
         self.counts[f"step {step.kind}"] += 1
 
 
-def simulate(plan, *, is_verbose=False):
+def simulate(plan, *, is_verbose=False, kind=OperatedRun):
     """A failure names the plan's steps after its cause."""
     before = LOGGER.handlers, LOGGER.propagate
     LOGGER.propagate = False
     try:
-        outcome = run.simulate(plan, is_verbose=is_verbose, kind=OperatedRun)
+        outcome = run.simulate(plan, is_verbose=is_verbose, kind=kind)
     finally:
         LOGGER.handlers, LOGGER.propagate = before
     taken = sum(count for name, count in outcome.counts.items() if name.startswith("step "))

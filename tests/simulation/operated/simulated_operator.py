@@ -32,13 +32,16 @@ SETTINGS = operator_settings.parse(
 
 
 class Operator:
-    def __init__(self, run):
-        self._run, self._server = run, run.server
+    """`on_write` is called after each of its writes, and `given_up` collects the ids of nodes."""
+
+    def __init__(self, run, server, name="operator"):
+        self._run, self._server = run, server
+        self.on_write, self.given_up = lambda: None, set()
         self._holds = self._writes = 0
         self._pauses = {}  # by the number of the write after which it is killed
         self.last_write = 0.0, ""  # to Kubernetes: when, and what
         self._server.happens = self._wrote_object
-        self.node = run.world.add_node("operator", self._boot)
+        self.node = run.world.add_node(name, self._boot)
         self.node.clock.drift(SPEED)
 
     def kill_after(self, writes, pauses):
@@ -59,9 +62,13 @@ class Operator:
             self.node.start()
 
     def restart(self, seconds):
-        self._run.note(f"the operator stops for {seconds} s")
+        self._run.note(f"{self.node.name} stops for {seconds} s")
         self.node.kill()
         self._run.world.after(seconds, self._start)
+
+    def lose(self):
+        self._holds += 1
+        self.node.kill()
 
     def _wrote_object(self, asked):
         self._server.asked.clear()
@@ -72,8 +79,8 @@ class Operator:
 
     def _wrote(self, what, members):
         if self._run.is_verbose:
-            self._run.note(f"  operator: {what} {members!s:.900}")
-        self._run.save_etcd()
+            self._run.note(f"  {self.node.name}: {what} {members!s:.900}")
+        self.on_write()
         self._writes += 1
         if self._writes in self._pauses:
             self._run.counts["operator killed"] += 1
@@ -84,13 +91,16 @@ class Operator:
             connection=lambda: DirectConnection(self._server._serve),
             supervisor_client=lambda _: self,
             monotonic=node.clock.monotonic,
-            elapsed=node.clock.monotonic,
+            elapsed=self._lease_time,
             wall=lambda: time_of(self._run.node.clock.now()),
         )
         parts = Parts(SETTINGS, outside)
         parts.api.issuer = _issuer
         self._sent = {}
         node.loop.create_task(self._serve(parts)).add_done_callback(lambda it: it.result())
+
+    def _lease_time(self):
+        return self.node.clock.monotonic()
 
     async def _serve(self, parts):
         await parts.lease.acquire()
@@ -107,6 +117,7 @@ class Operator:
             if oldest != server.oldest:
                 news = list(server.objects.values())
             oldest, told = server.oldest, len(server.log)
+            server.changed = asyncio.Event()
             for body in news:
                 watch = watches.get(body["kind"])
                 if watch and (
@@ -114,6 +125,7 @@ class Operator:
                 ):
                     for key in watch.concerned(copied(body)):
                         parts.queue.wake(key)
+            await server.changed.wait()
             await asyncio.sleep(WATCH_SECONDS)
 
     async def ask(self, address, method, path, members=None, *, seconds):
@@ -131,7 +143,7 @@ class Operator:
             raise SupervisorAway(f"{method} {path}")
         status, said = answer[0], orjson.loads(answer[1])
         if (method, status) == ("DELETE", 200) and path.startswith("/v1/nodes/"):
-            self._run.kubelet.given_up.add(path.removeprefix("/v1/nodes/"))
+            self.given_up.add(path.removeprefix("/v1/nodes/"))
         if method != "GET" and self._sent.get((method, path)) != content:  # Many are only repeated.
             self._sent[method, path] = content
             self._wrote(f"{method} {path} -> {status}", members)

@@ -111,6 +111,9 @@ CONSTANTS = {
         f"{ENGINE}.supervisor.supervisor.CALM_REPLICAS_MIN",
         f"{ENGINE}.supervisor.supervisor.PLAN_IN_THREAD_REPLICAS",
     ],
+    "backlog_seconds": [
+        "stator_core.features.global_tables.membership.repair_rounds.BACKLOG_SECONDS_MAX"
+    ],
     "reports_per_second": [f"{ENGINE}.cluster_client.view.REPORTS_PER_SECOND"],
 }
 
