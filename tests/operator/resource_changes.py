@@ -381,6 +381,7 @@ NEW = (
     Case("no such port", global_table, _first_region(endpoint="a:65536"), "HOST:PORT"),
     Case("an accepted loss", global_table, _first_region(givenUp=True, acceptLoss=True)),
     Case("a loss in advance", global_table, _first_region(acceptLoss=True), "needs givenUp"),
+    Case("a loss of any table", global_table, _first_region(givenUpTableId="*"), "givenUpTableId"),
     Case("a merge of any table", global_table, _first_region(mergeTableId="*"), "mergeTableId"),
     Case("one Region twice", global_table, _first_region(name="us-east-1"), "Duplicate value"),
     Case("three strong replicas", strong, _drop("witness")),

@@ -97,7 +97,15 @@ spec:
                         it.
                     givenUp:
                       type: boolean
-                      description: Whether it is lost for good. What it has not sent yet is lost too.
+                      description: Whether the table of givenUpTableId is lost for good. What it has not
+                        sent yet is lost too. Another table of this Region may join, but is not waited
+                        for.
+                    givenUpTableId:
+                      type: string
+                      description: The TableId of the lost replica or witness. Without it, givenUp removes
+                        nobody.
+                      maxLength: 36
+                      pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
                     acceptLoss:
                       type: boolean
                       description: Gives it up even if no other replica has been filled. The table is
@@ -162,6 +170,11 @@ spec:
                 minLength: 1
                 maxLength: 63
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+              keepOnlyTableId:
+                type: string
+                description: The TableId of the replica that remains. Without it, keepOnly removes nobody.
+                maxLength: 36
+                pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
             required:
             - tableName
             - regions
@@ -221,6 +234,10 @@ spec:
                     state:
                       type: string
                       description: Active, or in one word why it is not.
+                      maxLength: 64
+                    tableId:
+                      type: string
+                      description: The TableId of its replica or witness, if it is a member.
                       maxLength: 64
                     lagSeconds:
                       type: integer

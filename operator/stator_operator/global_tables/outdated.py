@@ -1,5 +1,6 @@
-"""Keeps an old copy of a GlobalTable from removing a replica that has joined since. Pure.
+"""Keeps an old copy of a GlobalTable from making its Region leave. Pure.
 
+Other removals name their table. Leaving is the lack of an entry, which can name nothing.
 The object and then the pool note each spec as UID/GENERATION before it is carried out. The object's
 note goes back in time with it, and the pool's does not.
 """
@@ -10,7 +11,6 @@ import re
 from typing import Final
 
 from stator_operator.backups.outcome import Blocked
-from stator_operator.global_tables.request import has_to_leave, is_member
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import GROUP
 
@@ -33,20 +33,8 @@ def is_outdated(body: Object, recorded: str) -> bool:
     return own[1] != pools[1] or int(own[2]) < int(pools[2])
 
 
-def removed_regions(request: Object, own: str, table: Object) -> list[str]:
-    """Return the members that would go. `table` is the answer to a dry run of the request."""
-    if not is_member(table):
-        return []
-    members = [each["Name"] for each in table["Regions"] if each["State"] != "WAITING"]
-    removed = [each for each in members if request.get("Ends") or each in request["GivenUp"]]
-    stays = any(each["Name"] == own for each in request["Regions"])
-    return removed if stays or not has_to_leave(table) else [own, *removed]
-
-
-def refusal(body: Object, removed: list[str]) -> Blocked:
-    text = (
-        f"the pool has seen a later GlobalTable, so this one does not remove {', '.join(removed)}"
-    )
+def refusal(body: Object, own: str) -> Blocked:
+    text = f"the pool has seen a later GlobalTable, so this one does not remove {own}"
     if is_ending(body):
         remedy = (
             "Apply it again to manage the replica, and then delete it if the Region is to leave"

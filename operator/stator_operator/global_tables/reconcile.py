@@ -16,6 +16,7 @@ from stator_operator.global_tables.request import (
     is_strong,
     replicas_request,
     speaker_of,
+    within_share,
 )
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.supervisor_client import path_of
@@ -60,10 +61,7 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     leaves = is_ending(body) and not await _goes_with_table(context)
     request = replicas_request(body, own, leaves=leaves)
     if (team := context.team(its_pool)) is not None:
-        if is_ending(body):  # It can leave by the endpoints that the pool already has.
-            request["Regions"] = [each | {"Endpoint": ""} for each in request["Regions"]]
-        else:
-            team.check_regions(it for it in body["spec"]["regions"] if not it.get("givenUp"))
+        request = within_share(request, body, own, team)
     await context.set_finalizer(body, FINALIZER, holds=True)
     if may_be_renamed and not is_strong(body):
         text = "the Region leaves in a few seconds, unless another GlobalTable names the table"
@@ -87,17 +85,18 @@ async def _goes_with_table(context: ReconcileContext) -> bool:
 async def _record(
     context: ReconcileContext, body: Object, pool: str, own: str, request: Object
 ) -> None:
-    """Note the spec in object and pool. Raises Blocked if it is old and would remove a replica."""
+    """Note the spec in object and pool. Raises Blocked if it is old and would remove `own`."""
     name, version = context.table_name, outdated.version(body)
     entry = supervisor_entry(await context.ask(pool, "GET", path_of("tables", name), None))
     if entry.object_uid is None:
         return
-    if outdated.is_outdated(body, entry.holder.global_table):
+    stays = any(region["Name"] == own for region in request["Regions"])
+    if not stays and outdated.is_outdated(body, entry.holder.global_table):
         table = await context.ask(pool, "PUT", "/v1/replicas", request | {"DryRun": True})
-        if removed := outdated.removed_regions(request, own, table):
+        if has_to_leave(table):
             if is_ending(body):
                 await context.set_finalizer(body, FINALIZER, holds=False)
-            raise outdated.refusal(body, removed)
+            raise outdated.refusal(body, own)
     if not is_ending(body):
         await context.observer.records.annotate(body, outdated.SENT_ANNOTATION, version)
         if entry.holder.global_table != version:

@@ -1,6 +1,6 @@
 """What a GlobalTable asks of its supervisor. Pure.
 
-The request is that of the node's `membership/stator_operations.py`.
+The request is that of the node's `membership/wishes.py`.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from typing import Final
 
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import GROUP
+from stator_operator.teams.shares import NotAllowed, Team
 
 FINALIZER: Final = f"{GROUP}/global-table"
 
@@ -36,32 +37,63 @@ def speaker_of(body: Object, namesakes: list[Object]) -> str:
 
 
 def replicas_request(body: Object, own: str, *, leaves: bool) -> Object:
-    """Return the body of StatorWantReplicas. A Region that wants no part leaves itself out.
-
-    Of a strong table's replicas only the one that remains asks for the end: the first would win.
-    """
-    regions, kept = body["spec"]["regions"], body["spec"].get("keepOnly")
-    is_out = leaves or (kept is not None and own not in (kept, witness_of(body)))
+    """Return the request for a spec. A Region that leaves asks for all but itself."""
+    spec = body["spec"]
+    regions = spec["regions"]
     asked = {
-        "TableName": body["spec"]["tableName"],
+        "TableName": spec["tableName"],
         "Regions": [
             {"Name": each["name"], "Endpoint": each["endpoint"], "Paused": bool(each.get("paused"))}
             for each in regions
-            if not each.get("givenUp") and not (is_out and each["name"] == own)
+            if not (leaves and each["name"] == own)
         ],
-        "GivenUp": [each["name"] for each in regions if each.get("givenUp")],
+        "GivenUp": [
+            _named(each["name"], each.get("givenUpTableId"))
+            | {"AcceptLoss": bool(each.get("acceptLoss"))}
+            for each in regions
+            if each.get("givenUp")
+        ],
     }
     if merged := [each["mergeTableId"] for each in regions if "mergeTableId" in each]:
         asked["MergeTableIds"] = merged
-    if accepted := [each["name"] for each in regions if each.get("acceptLoss")]:
-        asked["AcceptLossOf"] = accepted
     if is_strong(body):
         asked["Consistency"] = "STRONG"
     if witness := witness_of(body):
         asked["Witness"] = witness
-    if kept == own:
-        asked["Ends"] = True
+    if "keepOnly" in spec:
+        asked["KeepOnly"] = _named(spec["keepOnly"], spec.get("keepOnlyTableId"))
     return asked
+
+
+def _named(region: str, table_id: str | None) -> Object:
+    return {"Name": region} | ({"TableId": table_id} if table_id else {})
+
+
+def within_share(request: Object, body: Object, own: str, team: Team) -> Object:
+    """Return the request as a team may make it. Raises NotAllowed.
+
+    A lost Region may be given up without the pool's permission. Its replacement needs that to join.
+    """
+    regions = body["spec"]["regions"]
+    lost = [region for region in regions if region.get("givenUp")]
+    barred = {region["name"] for region in lost if not _is_allowed(region, team)}
+    if not is_ending(body):
+        team.check_regions(region for region in regions if region not in lost)
+    # An object that goes can leave by the endpoints that the pool already has.
+    entries = [
+        entry | {"Endpoint": ""} if is_ending(body) or entry["Name"] in barred else entry
+        for entry in request["Regions"]
+        if entry["Name"] == own or entry["Name"] not in barred
+    ]
+    return request | {"Regions": entries}
+
+
+def _is_allowed(region: Object, team: Team) -> bool:
+    try:
+        team.check_regions([region])
+    except NotAllowed:
+        return False
+    return True
 
 
 def is_member(table: Object) -> bool:

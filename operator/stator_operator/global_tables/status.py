@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
+from stator_operator.global_tables import ignored
 from stator_operator.global_tables.request import is_member, is_strong, witness_of
 from stator_operator.kubernetes.conditions import (
     Condition,
@@ -28,7 +29,8 @@ _PASSING: Final = {
 }
 _NOT_SERVING: Final = ("NoQuorum", "LogLost", "Sealed")
 _REMEDIES: Final = {
-    "Unreachable": "check its endpoint, or set its givenUp if it is lost for good",
+    "Unreachable": "check its endpoint, or if it is lost for good, {give_up}",
+    "ReplicaMissing": "or {give_up}",
     "CertificateRefused": "check the Secret of spec.region.tlsSecretName of both pools",
     "WrongRegion": "correct its name or endpoint",
     "OtherLevel": "set the same image for the pools of all Regions",
@@ -58,6 +60,8 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
     for link in table["Regions"]:
         found.append(_link_state(link, listed))
         regions.append({"name": link["Name"], "state": found[-1].reason})
+        if "TableId" in link:
+            regions[-1]["tableId"] = link["TableId"]
         if "LagSeconds" in link:
             regions[-1]["lagSeconds"] = lag_step(link["LagSeconds"])
     summary = ", ".join(
@@ -74,7 +78,7 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
         ready = Condition("Ready", False, "NoFullMember", replicating.message)
     fields = {"pool": pool, "region": own, "regions": regions or None, "summary": summary or None}
     again = AT_REST_SECONDS if replicating.is_so else HELD_SECONDS
-    return Outcome((ready, replicating), fields, again)
+    return Outcome((ready, replicating, *ignored.conditions(body, own, table)), fields, again)
 
 
 def _loss_state(own: str, table: Object) -> Condition | None:
@@ -83,7 +87,7 @@ def _loss_state(own: str, table: Object) -> Condition | None:
     No other state may hide which copy lacks items, since people delete tables by it.
     """
     trouble = table.get("Trouble")
-    return _troubled(own, trouble) if trouble and trouble["Reason"] in _OF_LOST_ITEMS else None
+    return _troubled(own, table) if trouble and trouble["Reason"] in _OF_LOST_ITEMS else None
 
 
 def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
@@ -93,7 +97,7 @@ def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
         return _state(own, False, "AnotherGlobalTable", text)
     if kept and not is_member(table):
         return _state(own, None, "Dissolved", "is in no strong table any more: delete this object")
-    if kept and "Trouble" not in table:
+    if ignored.is_kept_named(body, own, table) and "Trouble" not in table:
         return _state(own, None, "Leaving", f"the table ends once {kept} has this keepOnly")
     if own == witness_of(body) and table["State"] == "ABSENT":
         return _state(own, None, "Joining", "waits for the replicas: see their GlobalTables")
@@ -104,12 +108,14 @@ def _own_state(own: str, listed: Object, table: Object) -> Condition:
     if table["State"] == "ABSENT":
         text = "has no such table: apply its Table, or if it is lost, see another Region's status"
         return _state(own, False, "TableUnknown", text)
-    if listed.get(own, {}).get("givenUp"):
+    entry = listed.get(own, {})
+    lost_id = entry.get("givenUpTableId") if entry.get("givenUp") else None
+    if lost_id and lost_id == table["TableId"] and not table.get("Returned"):
         return _state(own, False, "GivenUp", "is given up, and its table is on its own")
     if own not in listed and not is_member(table):
         return _state(own, False, "NotListed", "is not in spec.regions: add it, or delete this")
     if "Trouble" in table:
-        return _troubled(own, table["Trouble"])
+        return _troubled(own, table)
     if table["State"] in _PASSING:
         return _state(own, None, *_PASSING[table["State"]])
     if not table["Regions"]:
@@ -122,10 +128,10 @@ def _link_state(link: Object, listed: Object) -> Condition:
     if link["Paused"]:
         return _state(name, False, "Paused", "the link is paused, and changes are kept for it")
     if name not in listed and link["State"] != "LEAVING":
-        text = "is still a member: apply this object there too, or list it with givenUp"
+        text = f"is still a member: apply this object there too, or {ignored.how_to_give_up(link)}"
         return _state(name, False, "StillMember", text)
     if "Trouble" in link:
-        return _troubled(name, link["Trouble"])
+        return _troubled(name, link)
     if link["State"] in _PASSING:
         return _state(name, None, *_PASSING[link["State"]])
     if not link["LinkUp"]:
@@ -135,10 +141,13 @@ def _link_state(link: Object, listed: Object) -> Condition:
     return _state(name, True, "Active", "")
 
 
-def _troubled(region: str, trouble: Object) -> Condition:
+def _troubled(region: str, shown: Object) -> Condition:
+    trouble = shown["Trouble"]
     reason, text = trouble["Reason"], trouble["Message"][:MESSAGE_CHARACTERS_MAX]
     remedy = f" ({_REMEDIES[reason]})" if reason in _REMEDIES else ""
-    return _state(region, False, reason, text + remedy)
+    return _state(
+        region, False, reason, text + remedy.format(give_up=ignored.how_to_give_up(shown))
+    )
 
 
 def _state(region: str, is_so: bool | None, reason: str, text: str) -> Condition:

@@ -177,6 +177,8 @@ EVENTS: Final[dict[str, EventType]] = {
     "Diverged": "Warning",
     "HasItems": "Warning",
     "LossNotAccepted": "Warning",
+    "TableIdMissing": "Warning",
+    "AnotherTableId": "Normal",
     "Incomplete": "Warning",
     "OnlyFullCopy": "Warning",
     "NotDeleted": "Warning",

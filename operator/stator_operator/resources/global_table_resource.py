@@ -21,6 +21,11 @@ from stator_operator.resources.schema import (
 
 REGIONS_MAX = 16
 
+
+def _table_id(description: str) -> Text:
+    return Text(description, 36, pattern="^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
+
+
 _WANTED = Structure(
     "A Region.",
     {
@@ -37,15 +42,19 @@ _WANTED = Structure(
             ),
         ),
         "paused": Boolean("Whether nothing passes to or from it for now. Changes are kept for it."),
-        "givenUp": Boolean("Whether it is lost for good. What it has not sent yet is lost too."),
+        "givenUp": Boolean(
+            "Whether the table of givenUpTableId is lost for good. What it has not sent yet is "
+            "lost too. Another table of this Region may join, but is not waited for."
+        ),
+        "givenUpTableId": _table_id(
+            "The TableId of the lost replica or witness. Without it, givenUp removes nobody."
+        ),
         "acceptLoss": Boolean(
             "Gives it up even if no other replica has been filled. The table is then incomplete."
         ),
-        "mergeTableId": Text(
+        "mergeTableId": _table_id(
             "The TableId of its table, if that may join although it has items. They can replace "
-            "newer items of other Regions, and bring deleted ones back.",
-            36,
-            pattern="^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$",
+            "newer items of other Regions, and bring deleted ones back."
         ),
     },
     required=("name", "endpoint"),
@@ -111,6 +120,7 @@ _SEEN = Structure(
     {
         "name": Text("Its name.", 63),
         "state": Text("Active, or in one word why it is not.", 64),
+        "tableId": Text("The TableId of its replica or witness, if it is a member.", 64),
         "lagSeconds": Integer("Roughly, the age of the oldest change that it lacks.", 0),
     },
     required=("name",),
@@ -141,6 +151,9 @@ GLOBAL_TABLE = Resource(
             "witness": _WITNESS,
             "keepOnly": region_name(
                 "Ends a Strong table. This Region keeps a plain table, and the others are deleted."
+            ),
+            "keepOnlyTableId": _table_id(
+                "The TableId of the replica that remains. Without it, keepOnly removes nobody."
             ),
         },
         required=("tableName", "regions"),

@@ -125,6 +125,19 @@ def put(kept, name="one", whole=None, **spec):
     kept.server.put(found | {"spec": whole or global_table_spec(**spec)})
 
 
+def table_id_of(kept):
+    return kept.cluster.catalog.tables["Music"].table_id
+
+
+def without(lost, **marked):
+    """The spec that gives up the present table of a Region."""
+    name = lost.server.objects["storagepools", NAMESPACE, POOL]["spec"]["region"]["name"]
+    spec = global_table_spec(givenUp=name, **marked)
+    (entry,) = (each for each in spec["regions"] if each["name"] == name)
+    entry["givenUpTableId"] = table_id_of(lost)
+    return spec
+
+
 async def delete(kept, kind=KIND, name="one"):
     body = await kept.api.get(kind, NAMESPACE, name)
     await kept.api.delete(kind, NAMESPACE, name, body["metadata"]["uid"])
@@ -173,6 +186,9 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await regions.until("Unreachable", "Unreachable")
         await write(us, "Nina")
         put(us, givenUp=EU)
+        await regions.until("Unreachable", "Unreachable")
+        assert f"givenUpTableId: {table_id_of(eu)}" in event_text(us, "TableIdMissing")
+        put(us, whole=(leftover := without(eu)))
         await regions.until("Unreachable", "Alone")
         regions.is_cut = False
         await regions.until("GivenUp", "Alone")
@@ -182,6 +198,7 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await delete(eu, "Table", "music")
         await eu.until(lambda: not eu.server.of("Table"))
         await regions.until("TableUnknown", "NotWanted")
+        await regions.apply("TableUnknown", "Alone", whole=leftover)
         eu.put_table()
         await eu.until_rest()
         await regions.until("Active", "Active")
@@ -243,11 +260,11 @@ def test_a_source_is_given_up_during_a_fill_only_when_the_object_accepts_the_los
         regions.carries_items = False
         await regions.apply("Joining", "Stalled")
         regions.is_cut = True
-        put(eu, givenUp=US)
+        put(eu, whole=without(us))
         await regions.until("LossNotAccepted", "Unreachable")
         assert "acceptLoss" in event_text(eu, "LossNotAccepted")
 
-        await regions.apply("Incomplete", "OnlyFullCopy", givenUp=US, acceptLoss=US)
+        await regions.apply("Incomplete", "OnlyFullCopy", whole=without(us, acceptLoss=US))
         assert "dismiss-loss" in event_text(eu, "Incomplete")
         assert "Keep it" in event_text(us, "OnlyFullCopy")
 
@@ -293,7 +310,7 @@ def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region(
         await eu.look(KIND, "two")
         await asyncio.sleep(2)
         assert "givenUp" in condition_of(await eu.look(KIND, "two"), "Replicating")["message"]
-        put(eu, "two", givenUp=US)
+        put(eu, "two", whole=without(us))
         assert await eu.look(KIND, "two") is None
 
     play_regions(scene)
@@ -372,7 +389,7 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
         for kept in (eu, ap):
             await delete(kept)
         await regions.until(None, "Active", None)
-        put(eu, givenUp=US)
+        put(eu, whole=without(us))
         await regions.until("AnotherGlobalTable", "Active", None)
         await asyncio.sleep(1)
         await write(eu, "Nina")
@@ -384,7 +401,7 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
 
         eu.put_table(deletionPolicy="Retain")
         for kept in regions.kept:
-            put(kept, whole=spec | {"keepOnly": US})
+            put(kept, whole=spec | {"keepOnly": US, "keepOnlyTableId": table_id_of(us)})
             await kept.look(KIND)
         await eu.listener.once(NAMESPACE, POOL)
         await eu.until(lambda: not eu.server.of("Table"))
@@ -414,9 +431,9 @@ def test_neither_an_old_spec_nor_a_rename_nor_an_old_deletion_removes_a_replica(
             await asyncio.sleep(1)
             return artist in await artists(us)
 
-        put(eu, givenUp=US)
+        put(eu, names=[US])
         await eu.look(KIND)
-        given_up = snapshot(eu.server)
+        unlisted = snapshot(eu.server)
         await regions.apply("Active", "Active")
 
         eu.observer.sole.rename_seconds = RENAME_SECONDS
@@ -429,14 +446,14 @@ def test_neither_an_old_spec_nor_a_rename_nor_an_old_deletion_removes_a_replica(
         assert await replicates("Nina")
 
         eu.observer.sole.rename_seconds = 0.0
-        for saved, artist, region in ((deleted, "Ella", EU), (given_up, "Etta", US)):
+        for saved, artist in ((deleted, "Ella"), (unlisted, "Etta")):
             rewind(eu.server, saved)
             body = await eu.look(KIND)
-            assert f"does not remove {region}" in event_text(eu, "ChangesWithheld")
+            assert f"does not remove {EU}" in event_text(eu, "ChangesWithheld")
             assert await replicates(artist)
 
         del body["metadata"]["annotations"][SENT_ANNOTATION]
-        await eu.look(KIND)
+        await regions.until("NotListed", "NotWanted")
         assert not await replicates("Billie")
 
     play_regions(scene)

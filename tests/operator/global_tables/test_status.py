@@ -15,13 +15,19 @@ def body_of(names=(EU, US), **marked):
     return {"metadata": {"generation": 1}, "spec": global_table_spec(names, **marked)}
 
 
+def lost(region, table_id):
+    body = body_of(givenUp=region)
+    body["spec"]["regions"][(EU, US).index(region)]["givenUpTableId"] = table_id
+    return body
+
+
 def strong(witness=None, **more):
     return body_of() | {"spec": strong_spec(witness) | more}
 
 
 def link(**members):
     well = {"Name": US, "State": "ACTIVE", "Paused": False, "LinkUp": True, "LagSeconds": 0.02}
-    return well | members
+    return well | {"TableId": "there"} | members
 
 
 def troubled(reason, message="it is so", **members):
@@ -29,7 +35,9 @@ def troubled(reason, message="it is so", **members):
 
 
 def seen(body, *links, state="ACTIVE", **more):
-    found = outcome(body, "default", EU, {"State": state, "Regions": links, **more})
+    found = outcome(
+        body, "default", EU, {"State": state, "TableId": "here", "Regions": links, **more}
+    )
     return body | {"status": status_of(body, found, datetime(2026, 1, 1, tzinfo=UTC), ends=False)}
 
 
@@ -45,16 +53,18 @@ def seen(body, *links, state="ACTIVE", **more):
             seen(body_of(), troubled("Unreachable"), state="LEAVING"),
             "False",
             "Unreachable",
-            "givenUp",
+            "`givenUpTableId: there`",
         ),
+        (seen(body_of(), troubled("ReplicaMissing")), "False", "ReplicaMissing", "Id: there"),
         (seen(body_of(), troubled("CertificateRefused")), "False", "CertificateRefused", "Secret"),
-        (seen(body_of([EU]), link()), "False", "StillMember", "givenUp"),
+        (seen(body_of([EU]), link()), "False", "StillMember", "givenUpTableId: there"),
         (seen(body_of([EU]), state="PLAIN"), "Unknown", "Alone", EU),
         (seen(body_of([US]), state="PLAIN"), "False", "NotListed", "spec.regions"),
-        (seen(body_of(givenUp=EU), state="PLAIN"), "False", "GivenUp", EU),
+        (seen(lost(EU, "here"), state="PLAIN"), "False", "GivenUp", EU),
+        (seen(lost(EU, "earlier"), state="PLAIN"), "Unknown", "Alone", EU),
         (seen(body_of(), state="ABSENT"), "False", "TableUnknown", "Table"),
         (seen(strong(EU), state="ABSENT"), "Unknown", "Joining", "replicas"),
-        (seen(strong(keepOnly=US), link()), "Unknown", "Leaving", US),
+        (seen(strong(keepOnly=US, keepOnlyTableId="there"), link()), "Unknown", "Leaving", US),
         (seen(strong(keepOnly=US), state="ABSENT"), "Unknown", "Dissolved", "delete"),
         (seen(body_of(), link(), Consistency="STRONG"), "False", "AnotherGlobalTable", "Strong"),
     ],
@@ -70,7 +80,8 @@ def test_each_region_has_its_state_and_lag_and_this_one_stays_ready():
     body = seen(body_of((EU, US, AP)), link(), troubled("Unreachable", Name=AP, LagSeconds=400))
 
     assert body["status"]["summary"] == f"{US} Active 0s, {AP} Unreachable 300s"
-    assert body["status"]["regions"][1] == {"name": AP, "state": "Unreachable", "lagSeconds": 300}
+    shown = {"name": AP, "state": "Unreachable", "lagSeconds": 300, "tableId": "there"}
+    assert body["status"]["regions"][1] == shown
     assert condition_of(body, "Ready")["status"] == "True"
 
 
@@ -84,3 +95,39 @@ def test_statistics_that_waver_change_nothing():
 def test_a_paused_link_does_not_hide_a_broken_one():
     body = seen(body_of((EU, US, AP)), link(Paused=True), troubled("Unreachable", Name=AP))
     assert condition_of(body, "Replicating")["reason"] == "Unreachable"
+
+
+@pytest.mark.parametrize(
+    "body, reason, line, field",
+    [
+        (body_of(givenUp=US), "TableIdMissing", "`givenUpTableId: there`", "givenUp"),
+        (body_of(givenUp=EU), "TableIdMissing", "`givenUpTableId: here`", "givenUp"),
+        (lost(US, "earlier"), "AnotherTableId", "`givenUpTableId: there`", "givenUp"),
+        (strong(keepOnly=US), "TableIdMissing", "`keepOnlyTableId: there`", "keepOnly"),
+        (
+            strong(keepOnly=EU, keepOnlyTableId="earlier"),
+            "AnotherTableId",
+            "`keepOnlyTableId: here`",
+            "keepOnly",
+        ),
+    ],
+)
+def test_a_removal_of_no_present_table_names_both_ways_on(body, reason, line, field):
+    body = seen(body, link())
+
+    (event,) = (it for it in changes((), body["status"]["conditions"]) if it.reason != "Active")
+    assert (event.reason, condition_of(body, "Replicating")["reason"]) == (reason, "Active")
+    assert line in event.message
+    assert event.message.endswith(f"remove {field}")
+    corrected = seen(body | {"spec": global_table_spec()}, link())
+    assert condition_of(corrected, "RemovalIgnored")["status"] == "False"
+
+
+def test_a_table_that_has_returned_needs_the_command():
+    body = seen(lost(US, "there"), link(Returned=True))
+
+    assert "stator regions give-up" in condition_of(body, "RemovalIgnored")["message"]
+
+
+def test_a_loss_that_meets_no_member_has_no_condition():
+    assert not condition_of(seen(body_of((EU, US, AP), givenUp=AP), link()), "RemovalIgnored")

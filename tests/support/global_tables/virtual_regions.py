@@ -167,9 +167,22 @@ async def linked(first, *others, **members):
         await together(first, *others[:count])
 
 
-def want(region, *wanted, paused=None, **members):
+def with_table_id(region, name):
+    """A Region with the TableId that this one's status shows for it, if it shows any."""
+    table = region.tables.want({"TableName": "Music", "DryRun": True})
+    shown = {each.get("Name", region.name): each for each in (table, *table["Regions"])}
+    table_id = shown.get(name, {}).get("TableId")
+    return {"Name": name} | ({"TableId": table_id} if table_id else {})
+
+
+def want(region, *wanted, paused=None, given_up=(), accepted=(), kept=None, **members):
+    """`given_up`, `accepted` and `kept` are Regions, and stand for their present members."""
     regions = [{"Name": it.name, "Endpoint": "e:1", "Paused": it is paused} for it in wanted]
-    return region.tables.want({"TableName": "Music", "Regions": regions, **members})
+    losses = [with_table_id(region, it.name) | {"AcceptLoss": it in accepted} for it in given_up]
+    spec = {"TableName": "Music", "Regions": regions, "GivenUp": losses}
+    if kept:
+        spec["KeepOnly"] = with_table_id(region, kept.name)
+    return region.tables.want(spec | members)
 
 
 async def wanting(*regions, **members):

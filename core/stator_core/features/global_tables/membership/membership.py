@@ -63,15 +63,6 @@ def invite(agreement: Agreement, member: Member) -> None:
     agreement.add(member)
 
 
-def give_up(table: Table, agreement: Agreement, regions: Container[str], now: float) -> Table:
-    """Remove these Regions' members, and return the table. That never lets a deletion through."""
-    lost = [member for member in agreement.others() if member.region in regions]
-    for member in agreement.everyone():
-        if member.region in regions:
-            agreement.move(member.key, State.GONE)
-    return deletion.without_copies(table, lost, now)
-
-
 def check_no_source(agreement: Agreement, key: str, now: float) -> None:
     for each in (agreement.me, *agreement.others()):
         if each.is_made and each.source == key and now - each.added / 1000 < DAY_SECONDS:

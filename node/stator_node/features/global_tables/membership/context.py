@@ -273,3 +273,9 @@ def with_peers(table: Table, changed: Iterable[Peer]) -> Table:
     assert table.replication is not None
     peers = {each.region: each for each in (*table.replication.peers, *changed)}
     return table.changed(replication=replace(table.replication, peers=tuple(peers.values())))
+
+
+def with_pause(table: Table, region: str, is_paused: bool) -> Table:
+    peer = peer_of(table, region)
+    assert peer is not None
+    return with_peers(table, [replace(peer, is_paused=is_paused)])

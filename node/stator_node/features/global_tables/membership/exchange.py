@@ -1,6 +1,6 @@
 """Exchanges state between the controllers of two Regions, every second and after each change.
 
-    asked     {"tables": {NAME: WORD}, "look": [NAME]}
+    asked     {"tables": {NAME: WORD}, "look": [NAME], "own": {NAME: TABLE_ID}}
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted",
               "keyless"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
@@ -84,7 +84,8 @@ class Exchange:
         """Answer another Region's message. Raises StorageFailed, or one of UNREADABLE."""
         tables, names, messages = self._context.tables, message.get("look", ()), {}
         words = message.get("tables", {})
-        wanted = [name for name in names if region in self._specs.regions(name)]
+        askers = message.get("own", {})
+        wanted = [name for name in askers if self._specs.wants(name, region, askers[name])]
         invited = [name for name, word in words.items() if "invites" in word]
         # The regular exchange repeats its looks every second, and uses only those that are wanted.
         read = wanted if "tables" in message else names
@@ -120,7 +121,8 @@ class Exchange:
                     messages[table.name] = self._message(table, agreement, member)
             await asyncio.sleep(0)
         began = context.clock.monotonic()
-        answer = await context.ask(region, {"tables": messages, "look": names})
+        own = {name: context.tables[name].table_id for name in names if name in context.tables}
+        answer = await context.ask(region, {"tables": messages, "look": names, "own": own})
         try:
             self._note(region, contact, answer, began)
             for name, message in messages.items():

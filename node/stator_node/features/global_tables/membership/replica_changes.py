@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
-from stator_core.features.global_tables.membership import deletion, membership
+from stator_core.features.global_tables.membership import deletion, membership, removal
 from stator_core.json_types import Members
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -141,7 +141,8 @@ class ReplicaChanges:
         table = context.table(name)
         agreement = context.agreement(table)
         if there is None and expected and expected == self._expected_member(table, asked):
-            table = membership.give_up(table, agreement, [region], context.clock.now())
+            lost = removal.in_region(agreement, region)
+            table = removal.give_up(table, agreement, lost, context.clock.now())
             self._check(context.described(table, Agreement(agreement.own, agreement.facts)), asked)
         else:
             self._check(table, asked)
@@ -175,6 +176,10 @@ class ReplicaChanges:
                 f"Table {name} already has a replica in {region}. If that is lost, give it up first"
             )
         membership.accept_merge(agreement, member, context.clock.now())
+        if there.parted == membership.GIVEN_UP:
+            removal.note_return(agreement, member, context.clock.now())
+        if table.replication is None and table.parted == membership.GIVEN_UP:
+            removal.note_return(agreement, agreement.me, context.clock.now())
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:

@@ -37,6 +37,7 @@ from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
 from stator_node.features.global_tables.membership.status import ReplicationStatus
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.features.global_tables.membership.wishes import Wishes
 from stator_node.interfaces import ApiOperation, Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
 
@@ -55,9 +56,9 @@ class GlobalTables:
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
         self._status = ReplicationStatus(context, self._specs, self._strong, self._controller)
-        own = StatorOperations(context, self._specs, self._changes, self._strong, self._status)
+        own = StatorOperations(context, self._changes, self._status)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
-        self.want = own.want
+        self.want = Wishes(context, self._specs, self._strong, self._status).want
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
         self._reported_minute = 0
         context.life.amend, context.life.follower = self._changes.amended, context.caller
@@ -134,7 +135,9 @@ class GlobalTables:
             await rest(context.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
 
     def families(self) -> Iterator[Family]:
-        contacts = [({"region": name}, each) for name, each in self._context.contacts.items()]
+        needed = self._needed_regions()
+        known = self._context.contacts.items()
+        contacts = [({"region": name}, each) for name, each in known if name in needed]
         up = [(labels, float(each.is_up)) for labels, each in contacts]
         skews = [(labels, each.skew) for labels, each in contacts if each.skew is not None]
         yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
@@ -154,11 +157,12 @@ class GlobalTables:
                     named = {"TableName": table.name, "ReceivingRegion": member.region}
                     yield series("PendingReplicationCount", **named), value(link.state.pending)
 
+    def _needed_regions(self) -> set[str]:
+        return self._specs.needed_regions().union(*map(self._strong.missing, self._strong.specs))
+
     def _keep_contacts(self) -> None:
         context = self._context
-        regions = {it.region for _, agreement in context.replicas() for it in agreement.others()}
-        regions.update(region for _, region in self._specs.open())
-        regions.update(*map(self._strong.missing, self._strong.specs))
+        regions = self._needed_regions() | {region for _, region in self._specs.open()}
         for region in context.contacts.keys() - regions:
             del context.contacts[region]
         for region in sorted(regions - context.contacts.keys()):

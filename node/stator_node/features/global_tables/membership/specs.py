@@ -5,7 +5,7 @@ The operator repeats its specs, so they are kept in memory. None makes or delete
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
 from stator_core.errors import DynamoDBError
@@ -25,6 +25,7 @@ class GlobalTableSpec:
     table_id: str
     regions: list[str]
     merged: Collection[str] = ()  # the TableIds of the tables that may join with their items
+    given_up: Mapping[str, str | None] = field(default_factory=dict)  # TableIds by Region
     refusal: Problem | None = None  # of a Region that it gives up
     looks: dict[str, TableSummary | None] = field(default_factory=dict)
     problems: dict[str, Problem | None] = field(default_factory=dict)
@@ -36,14 +37,19 @@ class GlobalTableSpecs:
         self._specs: dict[str, GlobalTableSpec] = {}
 
     def put(
-        self, table: Table, regions: list[str], merged: Collection[str], refusal: Problem | None
+        self,
+        table: Table,
+        regions: list[str],
+        merged: Collection[str],
+        given_up: Mapping[str, str | None],
+        refusal: Problem | None,
     ) -> None:
         """Take the operator's spec for a table. `regions` are the other Regions that it lists."""
         if regions != self.regions(table.name) or table.name not in self._specs:
             self._specs[table.name] = GlobalTableSpec(table.table_id, regions)
             self._context.wake()
         spec = self._specs[table.name]
-        spec.merged, spec.refusal = merged, refusal
+        spec.merged, spec.given_up, spec.refusal = merged, given_up, refusal
 
     def merged(self, name: str) -> Collection[str]:
         return self._specs[name].merged if self.regions(name) else ()
@@ -64,6 +70,20 @@ class GlobalTableSpecs:
         agreement = Agreement.of(self._context.tables.get(name))
         return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
 
+    def awaited(self, name: str) -> list[str]:
+        """Return the missing Regions, except those that were given up and may never come."""
+        return [region for region in self.missing(name) if region not in self._specs[name].given_up]
+
+    def needed_regions(self) -> set[str]:
+        """Return the other Regions that any table has as a member, or waits for."""
+        agreements = (agreement for _, agreement in self._context.replicas())
+        members = {member.region for agreement in agreements for member in agreement.others()}
+        return members.union(*map(self.awaited, list(self._specs)))
+
+    def wants(self, name: str, region: str, table_id: str) -> bool:
+        """Return whether the table's spec lists a Region, and has not given up this table there."""
+        return region in self.regions(name) and self._specs[name].given_up.get(region) != table_id
+
     def open(self) -> list[tuple[str, str]]:
         """Return a pair of a table's name and a Region for each Region that a table misses."""
         return [(name, region) for name in list(self._specs) for region in self.missing(name)]
@@ -82,6 +102,8 @@ class GlobalTableSpecs:
         if region not in self.missing(name):
             return
         spec = self._specs[name]
+        if there is not None and not self.wants(name, region, there.table_id):
+            there = None
         # A table that has, or has outlived, other replicas goes first even before its spec arrives.
         is_survivor = there is not None and (bool(there.members) or there.parted == ALONE)
         spec.looks[region] = there if wants or is_survivor else None
@@ -112,7 +134,7 @@ class GlobalTableSpecs:
             return _obstacle(spec, there, here, own)
         if problem := _obstacle(spec, here, there, region):
             return problem
-        silent = [name for name in spec.regions if spec.looks.get(name) is None]
+        silent = [name for name in self.awaited(table.name) if spec.looks.get(name) is None]
         if silent and not here.members and may_be_outdated(table):
             return advice.may_be_outdated(own, silent[0])
         # Only the first of all invites, lest two global tables arise.

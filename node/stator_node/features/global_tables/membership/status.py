@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stator_core.features.global_tables import region_health
+from stator_core.features.global_tables.membership import removal
 from stator_core.json_types import Members
 from stator_core.model.replicas import lacking, settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -68,17 +69,18 @@ class ReplicationStatus:
             problem = context.failures.get(table.table_id)
         problem = problem or advice.of_table(table, context.region)
         problem = problem or self._strong.trouble(name, context.region)
-        if not self._specs.missing(name):  # Each of those has its own reason.
+        if not self._specs.awaited(name):  # Each of those has its own reason.
             problem = problem or context.dropped.get(table.table_id) or advice.separated(table)
         problem = problem or _behind(table)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
-            for each in (*others, *self._specs.missing(name), *self._strong.missing(name))
+            for each in (*others, *self._specs.awaited(name), *self._strong.missing(name))
         ]
         if agreement and (evacuated := region_health.evacuated_regions(table, agreement)):
             more["EvacuatedRegions"] = evacuated
         state = _state(agreement.me) if agreement else "PLAIN"
+        more |= _identity(agreement, agreement.me) if agreement else {"TableId": table.table_id}
         return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(problem)}
 
     def _region(self, table: Table, region: str, member: Member | None) -> Members:
@@ -101,9 +103,11 @@ class ReplicationStatus:
             specs = self._strong if table.name in self._strong.specs else self._specs
             return shown | _shown(contact.trouble or specs.trouble(table.name, region))
         agreement, plain = Agreement.of(table), None
-        if agreement and contact.is_keyless and settings.is_encrypted(agreement, member.key):
+        assert agreement is not None
+        shown |= _identity(agreement, member)
+        if contact.is_keyless and settings.is_encrypted(agreement, member.key):
             plain = Problem("SettingsRefused", str(without_key(f"Region {region}")))
-        if table.strong and agreement and not link.is_paused_there:
+        if table.strong and not link.is_paused_there:
             region_log = context.links[agreement.own].region_log
             why = region_log.problems.get(region) if region_log and not shown["Paused"] else None
             stalled = Problem("Stalled", why) if why else None
@@ -119,6 +123,11 @@ def _behind(table: Table) -> Problem | None:
         return None
     until = "all items have been sent again" if lack.passes else "the link is resumed"
     return Problem("Lagging", f"The table is {lacking.cause(lack)}, and lacks items until {until}")
+
+
+def _identity(agreement: Agreement, member: Member) -> Members:
+    returned = {"Returned": True} if removal.has_returned(agreement, member) else {}
+    return {"TableId": member.table_id, **returned}
 
 
 def _stalled(link: Link) -> Problem | None:

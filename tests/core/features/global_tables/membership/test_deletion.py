@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from stator_core.features.global_tables.membership import deletion, membership
+from stator_core.features.global_tables.membership import deletion, membership, removal
 from stator_core.model.replicas.agreement import State
 from stator_core.model.replicas.marks import NOT_DELETED
 from support.global_tables.agreements import agreement_at, replica
@@ -18,7 +18,9 @@ def test_giving_up_a_region_deletes_nothing(given_up):
     for own, other in itertools.product(JOINED, JOINED):
         before = replica(agreement := agreement_at("east", west=other, east=own))
 
-        after = replica(agreement, membership.give_up(before, agreement, [given_up], NOW))
+        after = replica(
+            agreement, removal.give_up(before, agreement, [agreement.member(given_up)], NOW)
+        )
 
         assert (after.replication, after.is_served) == (None, True)
         assert bool(after.marks.get(NOT_DELETED)) == (own is State.DELETING)
@@ -29,7 +31,7 @@ def test_giving_up_a_region_deletes_nothing(given_up):
 @pytest.mark.parametrize("third", [State.INVITED, *JOINED])
 def test_afterwards_it_is_deleted_only_in_favour_of_a_full_replica_that_stays(third):
     table = replica(agreement := agreement_at("east", east=State.DELETING, north=third))
-    table = replica(agreement, membership.give_up(table, agreement, ["west"], NOW))
+    table = replica(agreement, removal.give_up(table, agreement, [agreement.member("west")], NOW))
 
     membership.advance(agreement, table, {"north"}, {"north"})
     table = membership.described(table, agreement, {}, NOW, membership.LEFT)
@@ -71,7 +73,9 @@ def test_its_own_orderly_leaving_does_not_keep_a_table():
 @pytest.mark.parametrize("asked_at, is_kept", [(NOW, True), (NOW + 1, False)])
 def test_a_loss_before_the_deletion_begins_counts_if_it_followed_the_wish(asked_at, is_kept):
     agreement = agreement_at("east", east=State.ACTIVE, north=State.DELETING)
-    table = replica(agreement, membership.give_up(replica(agreement), agreement, ["west"], NOW))
+    table = replica(
+        agreement, removal.give_up(replica(agreement), agreement, [agreement.member("west")], NOW)
+    )
 
     table = replica(agreement, deletion.begun(table, agreement, asked_at))
     agreement.move("north", State.GONE)
@@ -81,6 +85,8 @@ def test_a_loss_before_the_deletion_begins_counts_if_it_followed_the_wish(asked_
 
 def test_a_repeated_wish_does_not_forget_a_loss():
     agreement = agreement_at("east", east=State.DELETING, north=State.DELETING)
-    table = replica(agreement, membership.give_up(replica(agreement), agreement, ["west"], NOW))
+    table = replica(
+        agreement, removal.give_up(replica(agreement), agreement, [agreement.member("west")], NOW)
+    )
 
     assert deletion.begun(table, agreement, NOW + 1) == table

@@ -75,12 +75,12 @@ async def test_the_loss_is_accepted_and_named_until_the_source_is_merged(count, 
 @in_regions
 async def test_an_object_must_accept_the_loss_too(west, east):
     await lose_during_fill(west, east)
-    assert want(east, east, GivenUp=["west"], AcceptLossOf=["south"])["State"] == "JOINING"
+    assert want(east, east, given_up=[west])["State"] == "JOINING"
     assert (await east.problems())["east"] == "LossNotAccepted"
 
-    table = want(east, east, GivenUp=["west"], AcceptLossOf=["west"])
+    table = want(east, east, given_up=[west], accepted=[west])
     assert (table["State"], table["Trouble"]["Reason"]) == ("PLAIN", "Incomplete")
-    assert want(west, east, GivenUp=["west"])["Trouble"]["Reason"] == "OnlyFullCopy"
+    assert want(west, east, given_up=[west])["Trouble"]["Reason"] == "OnlyFullCopy"
     await east.steer("DISMISS_LOSS")
     assert await east.problems() == {}
 

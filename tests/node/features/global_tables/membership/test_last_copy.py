@@ -50,11 +50,11 @@ async def test_giving_up_a_region_ends_the_deletion_of_the_last_replica(way, wes
         case "accepted":
             await accept_loss(east, west)
         case "object":
-            want(east, east, GivenUp=["west"])
+            want(east, east, given_up=[west])
         case "unlisted":
-            want(east, GivenUp=["west"])
+            want(east, given_up=[west])
         case "itself":
-            want(east, west, GivenUp=["east"])
+            want(east, west, given_up=[east])
     await east.crash()
 
     assert await is_kept(east)
@@ -268,7 +268,7 @@ async def test_it_stays_although_the_founder_s_region_has_come_back_empty(west, 
 async def test_it_gets_the_writes_if_an_object_names_it_as_the_one_to_keep(west, east, south):
     await begin_without(east, west, south)
 
-    want(east, west, east, south, Consistency="STRONG", Witness="south", Ends=True)
+    want(east, west, east, south, Consistency="STRONG", Witness="south", kept=east)
     east.cut = set()
 
     await together(east)
@@ -289,7 +289,7 @@ async def test_it_goes_once_the_third_says_that_nothing_has_begun(has_joined, we
 async def test_it_does_not_count_on_an_answer_from_before_the_third_joined(west, east, south):
     await invite_slow_witness(west, east, south, has_joined=False)
     east.cut, west.cut, south.answers = {"west"}, {"south"}, None
-    want(east, west, east, south, Consistency="STRONG", Witness="south", Ends=True)
+    want(east, west, east, south, Consistency="STRONG", Witness="south", kept=east)
     await asyncio.sleep(3)
     assert south.table is None
     east.cut, west.cut = {"west", "south"}, set()

@@ -61,7 +61,7 @@ async def test_a_name_is_in_use_until_it_is_given_up(west, east):
     await east.crash(put_back=SlowDisk())
     await wanting(west, east)
     assert await east.problems() == {"west": "RegionNameInUse"}
-    assert want(west, west, east, GivenUp=["east"])["State"] == "PLAIN"
+    assert want(west, west, east, given_up=[east])["State"] == "PLAIN"
     await wanting(west, east)
     await together(west, east)
     assert await east.held() == "a"
@@ -111,7 +111,7 @@ async def test_a_former_replica_fills_a_new_region_once_the_silent_one_is_given_
 ):
     await parted(west, east)
     west.cut = {"south", "east"}
-    await wanting(east, south, GivenUp=["west"])
+    await wanting(east, south, given_up=[west])
     await together(east, south)
     assert await south.held() == "a"
 
@@ -124,14 +124,14 @@ async def test_two_replaced_regions_wait_for_the_survivor(is_given_up, west, eas
         await each.crash(put_back=SlowDisk())
         await each.create()
     if is_given_up:
-        want(west, west, GivenUp=["east", "south"])
+        want(west, west, given_up=[east, south])
     else:
         want(west, west, east, south)
     for each in (east, south):
         want(each, west, east, south)
     await asyncio.sleep(3)
     assert (east.table.replication, south.table.replication) == (None, None)
-    want(west, west, GivenUp=["east", "south"])
+    want(west, west, given_up=[east, south])
     await wanting(west, east, south)
     await together(west, east, south)
     assert await south.held() == "a"
@@ -182,7 +182,7 @@ async def test_a_restored_replica_fills_new_regions_if_all_were_lost(west, east,
     await restored(east)
     await west.crash(put_back=SlowDisk())
     west.cut = {"south", "east"}
-    await wanting(east, south, GivenUp=["west"])
+    await wanting(east, south, given_up=[west])
     await together(east, south)
     west.cut = set()
     await wanting(west, east, south)

@@ -14,6 +14,7 @@ from support.global_tables.virtual_regions import (
     strongly_linked,
     together,
     until,
+    with_table_id,
 )
 from support.one_node import item, key
 
@@ -146,7 +147,7 @@ async def test_three_equal_specs_join_empty_tables(west, east, south):
 
     east.cut = {"west", "south"}
     for each in (south, west):
-        want(each, GivenUp=["east"])
+        want(each, GivenUp=[with_table_id(each, "east")], KeepOnly=with_table_id(each, "west"))
 
     await together(west)
     await until(lambda: south.table is None)
