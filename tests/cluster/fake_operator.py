@@ -15,7 +15,9 @@ HEADERS = {PROTOCOL_HEADER: PROTOCOL_VERSION}
 def claim(revision, **more):
     """What an operator claims for a spec whose losses a person has accepted."""
     names = {"namespace": "", "name": "object", "digest": "", "table_id": ""}
-    return names | {"revision": revision, "origin": "confirmed", "deletes": 0} | more
+    return (
+        names | {"revision": revision, "origin": "confirmed", "deletes": 0, "mirrored": {}} | more
+    )
 
 
 class FakeOperator:
@@ -42,11 +44,13 @@ class FakeOperator:
         with urllib.request.urlopen(request, timeout=10) as answer:
             return json.load(answer)
 
-    def put(self, name: str, **more: str) -> None:
+    def put(self, name: str) -> None:
         """The object of a table as it is now."""
         spec = self.objects[name]
-        spec = spec | {"claim": claim(spec["generation"], namespace=self._namespace)}
-        self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **spec, **more)
+        table_id = (self.ask("GET", f"tables/{name}")["description"] or {}).get("TableId", "")
+        seen = {"namespace": self._namespace, "table_id": table_id}
+        spec = spec | {"claim": claim(spec["generation"], **seen)}
+        self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **spec)
 
     def _run(self) -> None:
         while not self._ending.is_set():
@@ -54,12 +58,13 @@ class FakeOperator:
                 self._take_up(ask)
 
     def _take_up(self, ask: dict[str, Any]) -> None:
-        name = ask["name"]
+        name, path = ask["name"], f"asks/{ask['id']}"
+        if not self.ask("PUT", path)["is_carried_out"]:
+            return
         if ask["after"] is None:
             del self.objects[name]
-            seen = {"table_id": self.ask("GET", f"tables/{name}")["description"]["TableId"]}
-            self.ask("DELETE", f"tables/{name}", uid=f"uid of {name}", ask=ask["id"], **seen)
-            return
-        before = self.objects.get(name, {"generation": 0})
-        self.objects[name] = {"generation": before["generation"] + 1, "table": ask["after"]}
-        self.put(name, ask=ask["id"])
+        else:
+            before = self.objects.get(name, {"generation": 0})
+            self.objects[name] = {"generation": before["generation"] + 1, "table": ask["after"]}
+            self.put(name)
+        self.ask("DELETE", path)

@@ -58,6 +58,7 @@ class Asked:
     token: str = ""  # what the asker showed
     sent: Object = field(default_factory=dict, compare=False)
     is_of_metadata: bool = False  # whether nothing else of the object is asked for
+    is_dry_run: bool = False
 
     @property
     def is_write(self) -> bool:
@@ -66,7 +67,7 @@ class Asked:
     @property
     def is_of_work(self) -> bool:
         """Whether it is one of the writes that a reconcile makes."""
-        return self.is_write and self.plural != "leases"
+        return self.is_write and self.plural != "leases" and not self.is_dry_run
 
 
 @dataclass
@@ -160,11 +161,15 @@ class FakeApi:
         token = request.headers.get("Authorization", "").removeprefix("Bearer ")
         sent = orjson.loads(await request.read() or b"{}")
         only = METADATA in request.headers["Accept"]
-        asked = Asked(request.method, plural, namespace, name, part, token, sent, only)
+        is_dry_run = "dryRun" in (sent if request.method == "DELETE" else request.query)
+        asked = Asked(request.method, plural, namespace, name, part, token, sent, only, is_dry_run)
         self.asked.append(asked)
         said = self.answers(asked)
         if said is not None:
             return said
+        if is_dry_run:
+            is_taken = not name and (plural, namespace, sent["metadata"]["name"]) in self.objects
+            return refusal(409, "AlreadyExists") if is_taken else _json(sent)
         answer = await self._answer(request, asked, kind)
         if asked.is_write:
             self.happens(asked)

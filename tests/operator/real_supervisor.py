@@ -21,6 +21,7 @@ from fake_cluster import pool_body, pool_facts
 from samples.sample_backups import ARCHIVE
 from samples.sample_table import table_body
 from stator_core.json_types import Members
+from stator_core.times import time_text
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.features.backups.jobs.service import BackupService
@@ -181,6 +182,7 @@ class Kept:
         self, server: FakeApi, cluster: SmallCluster, archive: bool = False, **features
     ) -> None:
         self.server = server
+        server.timestamp = lambda: time_text(cluster.clock.now())
         self.look_seconds_max = 8 * LOOK_SECONDS
         self.cluster = cluster
         self.supervisor = RealSupervisor(cluster, archive, **features)

@@ -16,6 +16,7 @@ from typing import Final
 import orjson
 
 from stator_core.features.operator_api.specs.holder import Holder
+from stator_core.features.operator_api.specs.parts import parts_of
 from stator_core.json_types import Members
 from stator_core.model.formats import item_format, log_format
 from stator_core.records import to_json
@@ -36,6 +37,8 @@ def changes(store: ItemStore) -> Iterator[Sequence[Operation]]:
         if spec["body"] is not None and (request := asked.get(spec["uid"])):
             dropped = {member: request[member] for member in _DROPPED_BY_CRDS if member in request}
             spec["body"] = dropped | spec["body"]
+        # Its table was brought to the whole spec. What that omits is no edit, and deletes nothing.
+        spec["edits"] = sorted(parts_of(spec["body"] or {}))
         key, record = b"holder/" + name, {"version": 1, "record": holder | {"spec": spec}}
         stored = item_format.encode_record(key, orjson.dumps(record))
         yield [("meta", key, stored), ("meta", b"wanted/" + name, None)]

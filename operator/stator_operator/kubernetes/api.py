@@ -65,6 +65,13 @@ class KubernetesApi:
         self._connection = connection
         self._may_write = may_write
         self._count_write = count_write
+        self._is_dry_run = False
+
+    def dry_run(self) -> KubernetesApi:
+        """Return a client whose writes are judged like any other, and change nothing."""
+        client = KubernetesApi(self._connection, self._may_write)
+        client._is_dry_run = True
+        return client
 
     async def open(self) -> None:
         """Find the cluster now, and not at the first request. Raises NoCluster."""
@@ -205,6 +212,8 @@ class KubernetesApi:
             "preconditions": {"uid": uid},
             "propagationPolicy": "Orphan" if orphan else "Background",
         }
+        if self._is_dry_run:  # A deletion that has options ignores its query.
+            options["dryRun"] = ["All"]
         if grace_seconds is not None:
             options["gracePeriodSeconds"] = grace_seconds
         self._count_write(kind)
@@ -256,6 +265,8 @@ class KubernetesApi:
     ) -> Object:
         """Send a request, and return the answer's JSON. Raises ApiError."""
         asked = f"{method} {path}"
+        if self._is_dry_run and method != "GET":
+            query = {**(query or {}), "dryRun": "All"}
         client = await self._connection.client()
         request = await client.param_serialize(
             method,

@@ -79,10 +79,10 @@ class TableAdoption:
         reference = naming.pool_reference(shares.pool, namespace)
         if await self.observer.objects(namespace, entry["name"]):
             return  # Its own reconcile looks after it.
-        bodies = table_bodies(entry["table"], namespace, reference)
+        bodies = table_bodies(entry["table"], namespace, reference, said.table_id)
         if entry.get("undeleted") or said.is_held:
             for body in bodies:
-                body["metadata"]["annotations"] = dict(PLACEHOLDER_ANNOTATIONS)
+                body["metadata"]["annotations"] |= PLACEHOLDER_ANNOTATIONS
         with suppress(Conflict):
             await create_first(self.observer.api, bodies)
             logger.info("table %s of pool %s/%s has an object", entry["name"], *shares.pool)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from typing import Final
 
 from stator_operator import naming
@@ -26,6 +26,7 @@ class LastSeen:
     table_id: str = ""
     pool: str = ""  # the own pool of a Table that was renamed
     backups_follow: bool = False  # It has asked for its table's deletion, and the backups follow.
+    mirrored: dict[str, str] = field(default_factory=dict)  # digests, until the pool has them
 
 
 def last_seen(body: Object) -> LastSeen:
@@ -40,7 +41,9 @@ def last_seen(body: Object) -> LastSeen:
             is_pool = not pool or re.fullmatch(naming.POOL_NAME_PATTERN, pool)
             if members.get("of") == _subject(body) and is_pool and 0 <= revision < REVISION_MAX:
                 backups_follow = members.get("backups_follow") is True
-                return LastSeen(revision, generation, table_id, pool, backups_follow)
+                mirrored = members.get("mirrored")
+                digests = mirrored if isinstance(mirrored, dict) else {}
+                return LastSeen(revision, generation, table_id, pool, backups_follow, digests)
     return LastSeen()
 
 
@@ -48,7 +51,10 @@ def noting(body: Object, seen: LastSeen) -> Object:
     """Return the patch that writes the annotation, which is empty if nothing changes."""
     if seen == last_seen(body):
         return {}
-    text = json.dumps({"of": _subject(body), **asdict(seen)})
+    members = {"of": _subject(body), **asdict(seen)}
+    if not seen.mirrored:
+        del members["mirrored"]
+    text = json.dumps(members)
     return {"metadata": {"annotations": {LAST_SEEN_ANNOTATION: text}}}
 
 

@@ -14,6 +14,7 @@ from stator_core.features.operator_api.specs.holder import Holder
 from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
 from stator_core.model.tables.owner import POOL
 from stator_core.records import from_json
+from stator_core.times import epoch_seconds
 from stator_operator import naming
 from stator_operator.kubernetes.applied import digest
 from stator_operator.kubernetes.kinds import Object, PoolName
@@ -22,7 +23,6 @@ from stator_operator.tables.last_seen import LAST_SEEN_ANNOTATION, LastSeen, las
 
 # Only where deletion has something to do: it deletes the items, or hands the table to a team.
 FINALIZER: Final = f"{GROUP}/table"
-CHANGE_REQUEST_ANNOTATION: Final = f"{GROUP}/ask"
 # A person's answers to a condition. Their values fit only once, so they may stay in a manifest.
 ACCEPT_LOSS_ANNOTATION: Final = f"{GROUP}/accept-loss"
 START_EMPTY_ANNOTATION: Final = f"{GROUP}/start-empty"
@@ -51,8 +51,8 @@ class TableObject:
     finalizers: tuple[str, ...]
     body: Object  # what a supervisor is asked for
     table_id: str | None = None
+    deleted_at: int = 0  # epoch seconds, if it is ending
     deletes_backups: bool = False
-    change_request_id: str | None = None  # of the client's request that it was made for
     is_placeholder: bool = False  # and nobody has changed it, or applied a manifest over it
     has_manifest: bool = True  # False if the operator created it, and nobody has applied one
     must_exist: bool = False
@@ -123,7 +123,9 @@ class SupervisorEntry:
     scaling: tuple[str, str] | None = None
     is_over_quota: bool = False
     last_check: Object | None = None
-    is_deleting: bool = False  # It was asked for, and may not have begun.
+    is_deleting: bool = False  # It was asked for and judged. The table may have stayed.
+    why_kept: str | None = None  # if it has
+    mirror: Object | None = None  # the body that the object is to have, if its table has changed
     holder: Holder = field(default_factory=Holder)
     owner: str | None = None  # `tables/owner.py`
     replaces: str | None = None  # the TableId of the table that this one stands in for
@@ -150,6 +152,7 @@ def table_object(found: Object) -> TableObject:
     """Parse a Table object."""
     metadata, spec = found["metadata"], found["spec"]
     annotations, seen = metadata.get("annotations", {}), last_seen(found)
+    deleted = metadata.get("deletionTimestamp")
     pool = spec.get("pool", seen.pool or metadata["name"])
     return TableObject(
         name=metadata["name"],
@@ -164,9 +167,9 @@ def table_object(found: Object) -> TableObject:
         is_ending="deletionTimestamp" in metadata,
         finalizers=tuple(metadata.get("finalizers", ())),
         body=desired_body({**spec, "attributeDefinitions": used_definitions(spec)}),
+        deleted_at=int(epoch_seconds(deleted)) if deleted else 0,
         table_id=found.get("status", {}).get("tableId"),
         deletes_backups=spec.get("backupsDeletionPolicy") == "Delete",
-        change_request_id=annotations.get(CHANGE_REQUEST_ANNOTATION),
         is_placeholder=_is_placeholder(metadata),
         has_manifest=_has_manifest(metadata),
         must_exist=spec.get("adoptionPolicy") == "Adopt",
@@ -208,6 +211,8 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         scaling=None if scaling is None else (scaling["reason"], scaling["message"]),
         last_check=members.get("check"),
         is_deleting=known.get("deleting", False),
+        why_kept=members.get("why_kept"),
+        mirror=members.get("mirror"),
         holder=from_json(Holder, members["holder"]),
         owner=members.get("owner"),
         replaces=members.get("replaces"),
@@ -217,11 +222,6 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
 def desired_state(table: TableObject) -> Object:
     """Return what a supervisor is told of an object."""
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
-
-
-def deletion_of(entry: SupervisorEntry) -> Object:
-    """Return the members that limit a DELETE to the table that was seen."""
-    return {"table_id": entry.table_id}
 
 
 def owning_table(pool: Object) -> str | None:

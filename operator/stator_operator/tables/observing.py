@@ -50,7 +50,6 @@ class TableObservation:
     pool: Object | None
     supervisor: SupervisorAddress | None
     observed: ObservedTable
-    is_client_deleting: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,8 +77,6 @@ class TableObserver:
         self.records = ObjectRecords(self.api, self.supervisors, self.supervisor)
         self.sole = SoleObjects(self.api)
         self.sharing = Sharing(pools, namespaces, self.supervisor)
-        # The uids of the Tables that `change_handler.py` is deleting, which takes several writes.
-        self.deleting: set[str] = set()
         self._known: dict[PoolName, _Pool] = {}
         # For each Table of a team: its pool, and the pool's generation when it was last checked.
         self._of_teams: dict[Key, tuple[PoolName, int]] = {}
@@ -107,10 +104,7 @@ class TableObserver:
             self._of_teams.pop(key, None)
             return None
         table = table_object(body)
-        is_client_deleting, may_be_renamed = (
-            table.uid in self.deleting,
-            self.sole.may_be_renamed(body),
-        )
+        may_be_renamed = self.sole.may_be_renamed(body)
         namesakes = [table_object(each) for each in await self.sole.namesakes(body)]
         anew = table.storage is not None or (table.is_of_team and table.is_ending)
         found = await self._pool(*table.pool_name, anew=anew)
@@ -150,7 +144,7 @@ class TableObserver:
             may_be_renamed=may_be_renamed,
             may_be_unprotected=self.sole.may_be_unprotected(body),
         )
-        return TableObservation(body, pool, supervisor, observed, is_client_deleting)
+        return TableObservation(body, pool, supervisor, observed)
 
     async def _earlier_pool(self, table: TableObject) -> str:
         ours = table.namespace, f"{naming.NAME_LABEL}=stator"

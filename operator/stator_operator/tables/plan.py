@@ -23,6 +23,7 @@ from stator_operator.tables.evidence import (
 from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject, creation_order
 from stator_operator.tables.own_pools import own_pool
 from stator_operator.tables.revisions import (
+    follows_deletion,
     is_behind,
     is_sent,
     missing_storage,
@@ -70,6 +71,16 @@ class PutTable:
     """Send the spec to the supervisor. `replaces` is the uid of an earlier object that is gone."""
 
     replaces: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class MirrorTable:
+    """Write into the object what others have changed of its table."""
+
+
+@dataclass(frozen=True, slots=True)
+class FollowDeletion:
+    """Delete the object, because a client or another Region has deleted its table."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +134,8 @@ Action = (
     | RemovePlaceholder
     | SetFinalizers
     | PutTable
+    | MirrorTable
+    | FollowDeletion
     | DeleteTable
     | DeleteBackups
     | LeavePool
@@ -142,6 +155,9 @@ def plan(observed: ObservedTable) -> TablePlan:
     """Return what to do now for a Table."""
     if observed.refusal is not None:  # Whatever becomes of the object, the items stay.
         return TablePlan(_without_finalizer(observed.table), observed.refusal)
+    is_followed = observed.table.is_ending and observed.table.deletes_items
+    if observed.entry and follows_deletion(observed.table, observed.entry) and not is_followed:
+        return TablePlan((FollowDeletion(),), Waiting("Deleting", "its table has been deleted"))
     if observed.table.is_ending:
         return _ending(observed)
     if (name := observed.earlier_pool) not in ("", observed.table.pool):
@@ -200,7 +216,7 @@ def _sending(observed: ObservedTable, entry: SupervisorEntry) -> TablePlan:
     if missing := missing_table(table, entry):
         return TablePlan(actions, missing)
     if is_sent(table, entry):
-        return TablePlan(actions)
+        return TablePlan((*actions, MirrorTable()) if entry.mirror else actions)
     if entry.table_status == "DELETING":
         return TablePlan(actions, Waiting("Deleting", f"table {table.table_name} is being deleted"))
     is_another = table.expects_table and entry.table_id != (table.seen.table_id or table.table_id)
@@ -264,7 +280,7 @@ def _deleting(
                 " false within half a minute, or this Table goes and the table stays"
             )
             return TablePlan(waiting=Waiting("StepRefused", text))
-        if observed.may_be_renamed and not entry.is_deleting:
+        if observed.may_be_renamed:
             text = "the table is deleted in a few seconds, unless another Table names it"
             return TablePlan(waiting=Waiting("ItemsGo", text))
     items_go = Waiting("ItemsGo", "the table's items are being deleted")
@@ -274,6 +290,8 @@ def _deleting(
 def _why_retained(observed: ObservedTable, entry: SupervisorEntry) -> str | None:
     if successor := _successor(observed):
         return f"Table {successor.name} names it too"
+    if entry.is_deleting:
+        return entry.why_kept or "it was protected against deletion, or may have been the last copy"
     if observed.table.is_protected and not observed.may_be_unprotected:
         return "it is protected against deletion"
     return why_outdated(observed.table, entry)

@@ -52,8 +52,6 @@ class TableReconcile:
             self.writer.applied.forget(key)
             self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
             return None
-        if found.is_client_deleting:
-            return CHANGING_SECONDS
         sharing, planned = self.observer.sharing, plan(found.observed)
         if policy := policy_of_claims(found.observed, planned):
             await mark_claims(self.writer.api, found.observed.table, policy)
@@ -85,8 +83,10 @@ def _again(
     said = {each["type"]: each["status"] for each in conditions}
     if waiting is not None and waiting.reason != "ItemsGo":
         return WAITING_SECONDS if waiting.reason in _POLLED else None
-    if waiting is not None and entry is not None and not entry.is_deleting:
+    if waiting is not None:
         return CHANGING_SECONDS
+    if entry is not None and entry.mirror:
+        return WAITING_SECONDS
     if entry is None or not entry.is_settled:
         # Where clients are served already, or DynamoDB refuses, nobody waits for it.
         is_awaited = said["Ready"] != "True" and (entry is None or entry.refused is None)

@@ -63,28 +63,53 @@ def why_outdated(table: TableObject, entry: SupervisorEntry) -> str | None:
     return None
 
 
-def next_claim(
-    table: TableObject, entry: SupervisorEntry, *, is_patched: bool = False
-) -> tuple[Claim, LastSeen]:
-    """Return what accompanies the spec, and what the object must note before it is sent.
-
-    `is_patched`: a client's change is about to be merged into the spec.
-    """
+def next_claim(table: TableObject, entry: SupervisorEntry) -> tuple[Claim, LastSeen]:
+    """Return what accompanies the spec, and what the object must note before it is sent."""
     holder, seen, origin = entry.holder, table.seen, Origin.UNKNOWN
-    generation = table.generation + is_patched
-    revision = max(holder.revision + 1, seen.revision + (seen.generation != generation))
-    may_be_edit = seen.revision or table.generation > entry.generation or is_sent(table, entry)
-    if entry.object_uid == table.uid and may_be_edit and not is_behind(table, entry):
-        seen, origin = replace(seen, revision=revision, generation=generation), Origin.EDITED
+    revision = _next_revision(seen, holder, table.generation)
+    mirrored = _unsent_mirrored(seen, holder)
+    if _continues_record(table, entry):
+        seen = replace(seen, revision=revision, generation=table.generation, mirrored=mirrored)
+        origin = Origin.EDITED
     elif _is_old_copy(table, entry, holder):
         origin = Origin.OUTDATED
+    elif table.generation == 1 and not table.has_manifest and seen.table_id == entry.table_id:
+        origin = Origin.MIRRORED
     if table.accepted_loss == _loss_id(entry):
         origin = Origin.CONFIRMED
     namespace = table.namespace if table.is_of_team else POOL
     claim = Claim(
         namespace, table.name, revision, table.digest, entry.table_id, origin, table.deletes
     )
-    return claim, seen
+    return replace(claim, mirrored=mirrored), seen
+
+
+def seen_mirrored(table: TableObject, entry: SupervisorEntry, written: dict[str, str]) -> LastSeen:
+    """Return what the object is to note in the write that mirrors the parts with these digests."""
+    seen, holder, generation = table.seen, entry.holder, table.generation + 1
+    if not _continues_record(table, entry):
+        return seen
+    mirrored = _unsent_mirrored(seen, holder) | written
+    revision = _next_revision(seen, holder, generation)
+    return replace(seen, revision=revision, generation=generation, mirrored=mirrored)
+
+
+def _continues_record(table: TableObject, entry: SupervisorEntry) -> bool:
+    """Return whether the object has the spec that the pool knows, or one that came of it."""
+    may_be_edit = (
+        table.seen.revision or table.generation > entry.generation or is_sent(table, entry)
+    )
+    return entry.object_uid == table.uid and bool(may_be_edit) and not is_behind(table, entry)
+
+
+def _next_revision(seen: LastSeen, holder: Holder, generation: int) -> int:
+    """Return a revision after the pool's. A generation keeps the one that it was given."""
+    noted = seen.revision if seen.generation == generation else seen.revision + 1
+    return max(holder.revision + 1, noted)
+
+
+def _unsent_mirrored(seen: LastSeen, holder: Holder) -> dict[str, str]:
+    return seen.mirrored if seen.revision > holder.revision else {}
 
 
 def _is_old_copy(table: TableObject, entry: SupervisorEntry, holder: Holder) -> bool:
@@ -106,6 +131,8 @@ def may_keep_indexes(table: TableObject, entry: SupervisorEntry) -> bool:
     origin = next_claim(table, entry)[0].origin
     if origin is Origin.CONFIRMED:
         return False
+    if entry.description is not None and entry.description.get("Replicas"):
+        return True
     is_same_table = entry.holder.table_id in ("", entry.table_id)
     return not (origin is Origin.EDITED and is_same_table) or bool(entry.holder.withheld)
 
@@ -118,7 +145,14 @@ def seen_now(table: TableObject, entry: SupervisorEntry | None) -> LastSeen:
         return replace(table.seen, table_id=table.seen.table_id or table.table_id or "")
     revision = entry.holder.revision
     table_id = entry.table_id or table.seen.table_id or table.table_id or ""
-    return replace(table.seen, revision=revision, generation=table.generation, table_id=table_id)
+    return LastSeen(revision, table.generation, table_id, table.seen.pool)
+
+
+def follows_deletion(table: TableObject, entry: SupervisorEntry) -> bool:
+    """Return whether a client or another Region has deleted this object's table."""
+    holder = entry.holder
+    is_gone = entry.table_status in (None, "DELETING")
+    return is_gone and holder.is_final and holder.uid == table.uid
 
 
 def missing_table(table: TableObject, entry: SupervisorEntry) -> Waiting | None:
@@ -134,7 +168,7 @@ def missing_table(table: TableObject, entry: SupervisorEntry) -> Waiting | None:
     if holder.table_id and holder.namespace == (table.namespace if table.is_of_team else POOL):
         if holder.deleted_at is None and not entry.is_deleting:
             lost = holder.table_id
-        elif holder.deleted_at and holder.name != table.name and not table.change_request_id:
+        elif holder.deleted_at and holder.name != table.name and not holder.is_final:
             lost, cause = holder.table_id, f"it had one until Table {holder.name} was deleted"
     if not lost or lost == table.starts_empty:
         return None
@@ -160,13 +194,10 @@ def withheld_changes(table: TableObject, entry: SupervisorEntry | None) -> Waiti
         return None
     if not entry.holder.withheld:
         return None
-    return loss_refused(", ".join(entry.holder.withheld), entry)
-
-
-def loss_refused(losses: str, entry: SupervisorEntry) -> Waiting:
+    withheld = ", ".join(entry.holder.withheld)
     return Waiting(
         "ChangesWithheld",
-        f"this spec may be older than its table, so it does not {losses}. To keep that as it is,"
+        f"this spec may be older than its table, so it does not {withheld}. To keep that as it is,"
         " write it into the spec as the table has it. To go ahead, annotate this Table"
         f" {ACCEPT_LOSS_ANNOTATION}={_loss_id(entry)}",
     )

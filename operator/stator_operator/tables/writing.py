@@ -29,10 +29,10 @@ from stator_operator.pools.supervisor_client import (
 from stator_operator.resources.custom_resource import controller_reference
 from stator_operator.tables.evidence import BackupsFollowTable, TableObjectDeleted
 from stator_operator.tables.last_seen import LastSeen, noting
+from stator_operator.tables.mirroring import follow_deletion, mirror_patch
 from stator_operator.tables.object import (
     SupervisorEntry,
     TableObject,
-    deletion_of,
     desired_state,
     supervisor_entry,
     table_object,
@@ -43,7 +43,9 @@ from stator_operator.tables.plan import (
     Action,
     DeleteBackups,
     DeleteTable,
+    FollowDeletion,
     LeavePool,
+    MirrorTable,
     PutTable,
     RemovePlaceholder,
     RetainTable,
@@ -54,7 +56,6 @@ from stator_operator.tables.plan import (
     supervisor_away,
 )
 from stator_operator.tables.revisions import (
-    loss_refused,
     may_keep_indexes,
     next_claim,
     seen_now,
@@ -87,6 +88,10 @@ async def carry_out(
                 claim, seen = next_claim(table, entry)
                 body = await note(api, body, seen)
                 entry = await _put(writer, sharing, action, found, claim)
+            elif isinstance(action, MirrorTable):
+                assert entry is not None and entry.mirror is not None
+                if patch := mirror_patch(body, entry, table.body, entry.mirror):
+                    body = await api.merge_if_unchanged(body, patch)
             elif said := await _carry_out(writer, action, found):
                 entry = supervisor_entry(said)
     except (Refused, WebhookFails) as error:
@@ -94,8 +99,6 @@ async def carry_out(
     except SupervisorAway:
         return entry, supervisor_away(found.observed.table.pool)
     except (SupervisorRefused, NotAllowed) as refused:
-        if refused.reason == "ChangesWithheld" and entry is not None:
-            return entry, loss_refused(refused.message, entry)
         return entry, Waiting(refused.reason, refused.message)
     if noting(body, seen := seen_now(table_object(body), entry)):
         with suppress(Conflict, NotFound):  # That change brings another reconcile.
@@ -136,8 +139,6 @@ async def _put(
     members = desired_state(table) | {"claim": asdict(claim)}
     if action.replaces is not None:
         members["replaces"] = action.replaces
-    if table.change_request_id:
-        members["ask"] = table.change_request_id
     assert found.pool is not None and found.observed.entry is not None
     keeps = may_keep_indexes(table, found.observed.entry)
     async with sharing.admitting(found.pool, table.namespace, table.body, keeps_indexes=keeps):
@@ -154,6 +155,9 @@ async def _carry_out(writer: Writer, action: Action, found: TableObservation) ->
         case UsePool(name):
             patch = noting(found.body, replace(table.seen, pool=name))
             await api.merge_if_unchanged(found.body, patch)
+        case FollowDeletion():
+            assert found.observed.entry is not None
+            await follow_deletion(api, found.body, found.observed.entry)
         case DeleteTable(evidence):
             return await drop_table(writer, found, evidence)
         case RemovePlaceholder(name, uid):
@@ -177,8 +181,12 @@ async def drop_table(
     assert entry is not None
     if table.deletes_backups and entry.description and not why_outdated(table, entry):
         await note(writer.api, found.body, replace(table.seen, backups_follow=True))
-    members = desired_state(table) | deletion_of(entry)
-    members["is_final"] = not table.has_manifest
+    members = {
+        "uid": table.uid,
+        "table_id": entry.table_id,
+        "asked_at": table.deleted_at,
+        "is_final": not table.has_manifest,
+    }
     return await _tell(writer, found, "DELETE", "tables", members)
 
 

@@ -3,10 +3,10 @@
 import orjson
 import pytest
 
-from stator_core.features.operator_api.specs.holder import Holder
+from stator_core.features.operator_api.specs.holder import Holder, TableSpec
 from stator_core.model.formats import item_format, log_format
 from stator_node.engine.storage.records import Records
-from stator_node.features.operator_api.holders import Holders, TableSpec
+from stator_node.features.operator_api.holders import Holders
 from stator_node.migrations import table_specs
 from support.engine.scripted_links import LoopClock
 from support.one_node import Node
@@ -22,7 +22,7 @@ ASKED = (
     b'"body":{"TableName":"Music","ResourcePolicy":"{}"}}}'
 )
 RED = Holder("red", "music", "u1", 3, "d", "id", [], deletes=1)
-MUSIC = TableSpec("u1", 4, {"TableName": "Music"})
+MUSIC = TableSpec("u1", 4, {"TableName": "Music"}, edits=["TableName:"])
 
 
 def migrated(records, writes_before_a_crash):

@@ -195,6 +195,7 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await regions.apply("GivenUp", "Diverged")
         assert f"table in {EU}" in condition_of(await us.look(KIND), "Replicating")["message"]
 
+        await asyncio.sleep(1)  # A deletion in the second of the loss would keep the table.
         await delete(eu, "Table", "music")
         await eu.until(lambda: not eu.server.of("Table"))
         await regions.until("TableUnknown", "NotWanted")

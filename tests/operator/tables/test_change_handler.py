@@ -14,7 +14,6 @@ from fake_api import Asked, refusal
 from real_supervisor import NAMESPACE, Kept, play
 from stator_core.errors import (
     DynamoDBError,
-    InternalServerError,
     ResourceInUseException,
     ValidationException,
 )
@@ -22,9 +21,10 @@ from stator_core.features.operator_api.specs import desired_table, table_steps
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_core.model.policies.normal_form import normalized
 from stator_operator.kubernetes.errors import ApiError
-from stator_operator.tables.change_plan import decide
+from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.object import FINALIZER
 from support.access.access_policies import deny, document
+from support.small_cluster import CALLER
 from support.table_bodies import attributes, create_body, index
 from support.vectors import vector_index
 
@@ -438,26 +438,96 @@ async def taken_up_killed_at(kept: Kept, number: int, *, after: bool) -> bool:
     return was_killed
 
 
-def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> None:
+def test_a_table_whose_operator_stops_after_the_dry_run_is_made_and_gets_its_object_later() -> None:
     policy = document(deny("dynamodb:Scan", Principal="*"))
     body = BODY | {"ResourcePolicy": policy, "OnDemandThroughput": {"MaxReadRequestUnits": 7}}
 
     async def scene(kept: Kept) -> None:
         asks = kept.supervisor.asks
         answer = asyncio.ensure_future(kept.client("CreateTable", **body))
-        (ask,) = await asks.waiting(1)
-        made = decide(ask.members(), [], None, NAMESPACE, "default")
-        kept.server.put(made.bodies[0])  # The operator's last act.
-        with pytest.raises(InternalServerError):
-            await answer
-        with pytest.raises(ResourceInUseException):
-            await asked(kept, "CreateTable", **body)  # As an SDK repeats it.
+        (ask,), _ = await asks.waiting(1)
+        asks.carry_out(ask.change_request_id)  # The operator's last act.
+        assert (await answer)["TableDescription"]["TableName"] == "music"
 
+        await TableAdoption(kept.observer).once(NAMESPACE, "default")
         await kept.until_rest()
 
         table = kept.cluster.catalog.tables["music"]
         assert table.policy_text(None) == normalized(policy)
         assert table.on_demand_throughput.max_read_request_units == 7
+
+    play(scene)
+
+
+@pytest.mark.parametrize("operation", ["DeleteTable", "UpdateTimeToLive"])
+def test_a_request_that_the_pool_refuses_at_the_last_moment_changes_no_object(operation) -> None:
+    expiry = {"TimeToLiveSpecification": {"AttributeName": "ends", "Enabled": True}}
+
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY)
+        await kept.until_rest()
+        life, before = kept.cluster.tables, kept.object()
+        answer = kept.client(operation, TableName="music", **expiry)
+        await asyncio.sleep(0)
+        life.carry_out(
+            "UpdateTable", {"TableName": "music", "DeletionProtectionEnabled": True}, CALLER
+        )
+        life.carry_out("UpdateTimeToLive", {"TableName": "music", **expiry}, CALLER)
+
+        await kept.listener.once(NAMESPACE, "default")
+
+        with pytest.raises((ValidationException, ResourceInUseException)):
+            await answer
+        assert kept.object() == before
+
+    play(scene)
+
+
+def test_a_spec_that_the_pool_refuses_holds_up_no_client_and_brings_no_request_back() -> None:
+    async def expiry(kept: Kept, is_on: bool) -> None:
+        setting = {"AttributeName": "ends", "Enabled": is_on}
+        await asked(kept, "UpdateTimeToLive", TableName="music", TimeToLiveSpecification=setting)
+
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY)
+        await kept.until_rest()
+        tables = kept.cluster.catalog.tables
+        edit(kept, tags=[{"key": "owners", "value": "ann, bob"}])
+        await kept.until(lambda: kept.condition("Accepted")[1] == "InvalidTable")
+
+        await expiry(kept, True)
+        assert (tables["music"].expires_by, kept.object()["spec"]["timeToLive"]["enabled"]) == (
+            "ends",
+            True,
+        )
+        await expiry(kept, False)
+        edit(kept, tags=[{"key": "owners", "value": "ann"}])
+        await kept.until_rest()
+        assert (tables["music"].expires_by, tables["music"].tags) == (None, (("owners", "ann"),))
+
+        edit(kept, tags=[{"key": "owners", "value": "ann, bob"}])
+        await asked(kept, "DeleteTable", TableName="music")
+        await kept.until(lambda: not (tables or kept.server.of("Table")))
+
+    play(scene)
+
+
+@pytest.mark.parametrize("operation", ["DeleteTable", "UpdateTable"])
+def test_the_reconcile_makes_up_for_a_write_that_the_operator_has_missed(operation) -> None:
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY)
+        await kept.until_rest()
+        answer = kept.client(operation, **ADD)
+        (ask,), _ = await kept.supervisor.asks.waiting(1)
+        kept.supervisor.asks.carry_out(ask.change_request_id)
+        await answer
+
+        if operation == "DeleteTable":
+            await kept.until(lambda: not kept.server.of("Table"))
+        else:
+            await kept.until(lambda: "globalSecondaryIndexes" in kept.object()["spec"])
+            await kept.until_rest()
+            assert kept.cluster.catalog.tables["music"].index("by-a").status == "ACTIVE"
 
     play(scene)
 

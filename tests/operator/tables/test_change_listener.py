@@ -32,9 +32,8 @@ def test_change_requests_arrive_beside_a_pool_without_a_supervisor() -> None:
         kept.server.remove("pods", NAMESPACE, "second-supervisor-0")
         async with listening(kept):
             answer = await kept.client("CreateTable", **BODY)
-            await kept.cluster.until(lambda: kept.woken)
         assert answer["TableDescription"]["TableStatus"] == "CREATING"
-        assert kept.woken[0].name == "music"
+        assert kept.object()["spec"]["tableName"] == "music"
 
     play(scene)
 

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from samples.sample_table import ending, table_body, with_metadata
+from samples.sample_table import an_entry, ending, table_body, with_metadata
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.tables.change_plan import (
     ChangeRequest,
-    DeleteBare,
     DeleteObject,
     MakeObject,
     PatchObject,
     RefuseChange,
     decide,
 )
-from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION
+from stator_operator.tables.last_seen import last_seen
 
 Object = dict[str, Any]
 BODY = desired_body(table_body()["spec"])
@@ -32,11 +31,18 @@ def ask(
         "name": "Music",
         "before": before,
         "after": after,
+        "is_carried_out": False,
     }
 
 
 def decided(asked: ChangeRequest, *found: Object, owner: str | None = "u-1") -> object:
-    return decide(asked, list(found), owner, "shop", "default")
+    known = owner and {"uid": owner, "generation": 1}
+    return decide(asked, list(found), an_entry(object=known, holder={}), "shop", "default")
+
+
+def patch_of(decision):
+    assert isinstance(decision, PatchObject)
+    return decision.found, decision.patch["spec"]
 
 
 def test_a_clients_new_table_becomes_an_object() -> None:
@@ -51,7 +57,7 @@ def test_a_clients_new_table_becomes_an_object() -> None:
         "keySchema": [{"attributeName": "Artist", "keyType": "HASH"}],
         "billingMode": "PAY_PER_REQUEST",
     }
-    assert first["metadata"]["annotations"] == {CHANGE_REQUEST_ANNOTATION: "ask-1"}
+    assert last_seen(first).table_id == last_seen(second).table_id == an_entry().table_id
     assert first["metadata"]["namespace"] == "shop"
     assert second["metadata"]["name"].startswith("music-")
 
@@ -63,23 +69,24 @@ def test_a_name_that_an_object_has_is_refused_in_dynamodbs_words() -> None:
 
 
 def test_an_object_that_was_made_for_this_very_ask_is_the_one() -> None:
-    made = with_metadata(table_body(), annotations={CHANGE_REQUEST_ANNOTATION: "ask-1"})
+    made = with_metadata(decided(ask(None, BODY), owner=None).bodies[0], uid="u-2", generation=1)
 
-    assert decided(ask(None, BODY), made, owner=None) == PatchObject(made, {})
+    assert decided(ask(None, BODY) | {"is_carried_out": True}, made, owner=None) is None
 
 
 def test_a_change_is_written_into_the_object_that_has_the_table() -> None:
     body = table_body()
 
     decision = decided(ask(BODY, TAGGED), OTHER, body)
-    assert decision == PatchObject(body, {"tags": [{"key": "team", "value": "records"}]})
+    assert patch_of(decision) == (body, {"tags": [{"key": "team", "value": "records"}]})
     said = table_body(tags=[{"key": "team", "value": "records"}])
-    assert decided(ask(BODY, TAGGED), said) == PatchObject(said, {})
+    assert decided(ask(BODY, TAGGED), said) is None
 
 
 def test_a_table_whose_object_is_gone_is_changed_in_the_next_one() -> None:
-    assert decided(ask(BODY, TAGGED), table_body(), OTHER, owner="u-9") == PatchObject(
-        OTHER, {"tags": [{"key": "team", "value": "records"}]}
+    assert patch_of(decided(ask(BODY, TAGGED), table_body(), OTHER, owner="u-9")) == (
+        OTHER,
+        {"tags": [{"key": "team", "value": "records"}]},
     )
     decision = decided(ask(BODY, TAGGED), owner="u-9")
     assert isinstance(decision, MakeObject)
@@ -98,15 +105,15 @@ def test_a_deleted_table_takes_its_object_along() -> None:
 
     assert decided(gone, OTHER, table_body()) == DeleteObject(table_body())
     assert decided(gone, ending(table_body())) == DeleteObject(ending(table_body()))
-    assert decided(gone, owner="u-9") == DeleteBare("u-9")
-    assert decided(gone, owner=None) == DeleteBare("")
+    assert decided(gone, owner="u-9") is None
+    assert decided(gone, owner=None) is None
 
 
 def test_the_object_of_a_namesake_in_another_pool_is_neither_deleted_nor_changed() -> None:
     """This pool's table was retained or restored, so it has no object."""
     elsewhere = table_body(pool="other")
 
-    assert decided(ask(BODY, None, "DeleteTable"), elsewhere, owner="u-9") == DeleteBare("u-9")
+    assert decided(ask(BODY, None, "DeleteTable"), elsewhere, owner="u-9") is None
     decision = decided(ask(BODY, TAGGED), elsewhere, owner="u-9")
     assert isinstance(decision, RefuseChange)
     assert decision.error == "ResourceInUseException"

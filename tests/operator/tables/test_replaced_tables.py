@@ -63,15 +63,15 @@ def test_a_pending_deletion_spares_the_new_table_and_the_backups(is_new_pool):
         kept.put_table(**PLAIN, deletionPolicy="Delete", backupsDeletionPolicy="Delete")
         await kept.until_rest()
         await kept.client("CreateBackup", TableName="Music", BackupName="winter")
-        steps = kept.supervisor.wanted._operations
-        deleting, steps["DeleteTable"] = steps["DeleteTable"], refuse
+        life = kept.cluster.tables
+        life.carry_out = refuse
         await kept.api.delete("Table", NAMESPACE, "music", kept.object()["metadata"]["uid"])
-        await kept.until(lambda: kept.supervisor.wanted.object_of("Music").deleting)
+        await kept.until(lambda: kept.condition("Accepted")[1] == "Postponed")
+        del life.carry_out
 
         if is_new_pool:
             keep_only_what_is_archived(kept)
         new = await replace_table(kept.cluster)
-        steps["DeleteTable"] = deleting
         await asyncio.sleep(6)
         await kept.until(lambda: not kept.server.of("Table"))
         await asyncio.sleep(20)

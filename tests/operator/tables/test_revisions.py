@@ -16,6 +16,7 @@ from stator_operator.kubernetes.errors import ApiError, Conflict
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.plan import plan
 from stator_operator.tables.writing import carry_out
+from support.access.access_policies import deny, document
 from support.small_cluster import CALLER
 from support.table_bodies import UNITS, attributes, create_body, index
 from table_stories import (
@@ -300,7 +301,7 @@ async def test_pruning_an_old_copy_deletes_no_table_that_was_to_stay(kept, since
     else:
         await prune(kept)
         await asked(kept, "CreateTable", **a_table().body)
-        await asyncio.sleep(3)
+        await kept.until_rest(kept.server.of("Table")[0]["metadata"]["name"])
     table = music(kept)
     go_back(kept, saved, how)
     first = await look(kept)
@@ -367,3 +368,18 @@ async def test_backups_follow_a_table_that_a_client_deletes(kept):
     await kept.until(lambda: not kept.server.of("Table"))
 
     assert await backups(kept) == 0
+
+
+@pytest.mark.parametrize("how", [rewind, restore])
+@story
+async def test_an_old_copy_lifts_no_later_deny(kept, how):
+    await applied(kept, resourcePolicy={})
+    saved = snapshot(kept.server)
+    await applied(kept, resourcePolicy=document(deny("dynamodb:Scan", Principal="*")))
+    policy = music(kept).policy_text(None)
+
+    go_back(kept, saved, how)
+
+    assert await look(kept) == "ChangesWithheld"
+    assert music(kept).policy_text(None) == policy
+    assert "change the resource policy" in event(kept, "ChangesWithheld")

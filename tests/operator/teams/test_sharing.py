@@ -234,11 +234,16 @@ async def test_a_clients_change_goes_into_the_teams_object_but_carries_no_refuse
 
     assert await red.apply("Table", "red.a", **capped(11)) == "QuotaExceeded"
     assert await red.look("Table", "red.a", "Ready") == "Active"
-    with pytest.raises(ValidationException, match="needs 11 read units"):
-        await as_administrator(kept, "UpdateTable", **protect)
-    await red.table("red.a", **capped(10))
     await as_administrator(kept, "UpdateTable", **protect)
     assert red.get("Table", "red.a")["spec"]["deletionProtectionEnabled"]
+    assert await red.look("Table", "red.a", "Accepted") == "QuotaExceeded"
+    await asyncio.sleep(2)
+    assert kept.cluster.catalog.tables["red.a"].on_demand_throughput.max_read_request_units == 10
+
+    await red.table("red.a", **capped(10))
+    more = {"OnDemandThroughput": {"MaxReadRequestUnits": 20}}
+    await as_administrator(kept, "UpdateTable", TableName="red.a", **more)
+    assert await red.look("Table", "red.a", "Accepted") == "Accepted"
 
     await as_administrator(kept, "CreateTable", **create_body(TableName="red.a.dead-letters"))
     with pytest.raises(ValidationException, match="apply a Table there first"):

@@ -75,7 +75,8 @@ GUARDED = {
             *("strict/executor", "change_requests _said", "deleted_tables/operations _purge"),
             # These pass on a person's request.
             *("cli/backups/actions", "views/backups delete"),
-            *("views/overview delete", "operator_api/backups delete_of", "table_specs _deletion"),
+            *("views/overview delete", "operator_api/backups delete_of"),
+            "table_specs _delete_table",
             *("replica_changes receive_leave", "strong_tables _step"),
             "job/recovering _purge",  # at `--accept` and `--cancel`
             # This is a client, with a person's key, and removes only what it has named itself.
@@ -132,7 +133,8 @@ GUARDED = {
             # Kubernetes' objects that hold no data.
             *("backups/context delete", "backups/reconcile _scheduled_backup _prune"),
             *("caches/cluster_sync", "partitions/publishing", "pools/apply _carry_out _restart"),
-            *("tables/change_handler _delete_object _take_up", "tables/writing _carry_out"),
+            *("tables/change_handler _delete", "tables/writing _carry_out"),
+            "tables/mirroring follow_deletion",
             # Other methods of that name.
             *("placement/planner _plan_tables", "supervisor/supervisor _execute"),
             *("tables/lifecycle _policy_deletion", "storage/write_batches"),

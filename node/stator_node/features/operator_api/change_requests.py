@@ -1,19 +1,23 @@
-"""Holds clients' table changes until the operator has written them into `Table` objects.
+"""Holds clients' table changes until the operator has asked Kubernetes whether they may be made.
 
 In: CreateTable and its kin, as gateways bring them, and what the operator says of them
-(`tables.py`). A request is checked as ever, so mistakes are answered at once. What an
-object can say of it becomes a `ChangeRequest`: the table as it was and as it is to be. The operator
-writes that into the object and accepts; then the client's own request is carried out and answered.
-A request that changes no object is done at once.
+(`tables.py`). A request is checked as ever, so mistakes are answered at once. What an object can
+say of it becomes a `ChangeRequest`: the table as it was and as it is to be. The operator tries that
+on the object as a dry run, has the request carried out, writes it into the object, and ends it.
+Only then is the client answered. A request that changes no object is done at once, and so is one
+that follows another Region.
 
-Invariants: nothing of a request is done before it is accepted; a change request lives for a few
-seconds, and its client is answered before it gives up; a table has one change request at a time.
+Invariants: a request that gets an error has changed nothing; one that was carried out gets its own
+answer, whatever becomes of the operator; its client is answered before it gives up; a table has one
+change request at a time.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -40,7 +44,6 @@ logger = logging.getLogger(__name__)
 # Less than a gateway waits for its supervisor: `remote_tables.REQUEST_SECONDS_MAX`.
 PENDING_SECONDS_MAX = 6.0
 AWAY = "Tables cannot be changed at this moment: the operator, which keeps them, is unavailable."
-UNKNOWN_OUTCOME = "The request may or may not take effect: the operator did not say."
 # The operator may refuse a client's request with these errors.
 REFUSALS: dict[str, type[DynamoDBError]] = {
     each.name(): each
@@ -68,7 +71,7 @@ class ChangeRequest:
     body: Members
     caller: Caller
     answer: Pending[bytes] = field(default_factory=Pending)
-    was_told: bool = False  # the operator may have begun to do something about it
+    result: bytes | None = None  # once it has been carried out
 
     def members(self) -> Members:
         """Return the change request as it is sent to the operator."""
@@ -78,6 +81,7 @@ class ChangeRequest:
             "name": self.name,
             "before": self.before,
             "after": self.after,
+            "is_carried_out": self.result is not None,
         }
 
 
@@ -88,7 +92,10 @@ class ChangeRequests:
         self._tables = tables
         self._operations = tables.operations()
         self._asks: dict[str, ChangeRequest] = {}
+        self._followed: set[str] = set()
         self._more = asyncio.Event()
+        # Called with a table's name, and what an object says of it before and after a change.
+        self.on_change: Callable[[str, Members | None, Members | None], None] = lambda *_: None
 
     def operations(self) -> dict[str, ApiOperation]:
         """Return the table operations by name.
@@ -101,45 +108,54 @@ class ChangeRequests:
         """Return whether a request for this table waits."""
         return any(each.name == name for each in self._asks.values())
 
-    def asked_for(self, name: str) -> Members | None:
-        """Return the table as a waiting request would leave it, if there is one."""
-        return next((each.after for each in self._asks.values() if each.name == name), None)
+    async def waiting(self, seconds: float) -> tuple[list[ChangeRequest], list[str]]:
+        """Return the waiting requests, and the tables that have followed another Region lately.
 
-    async def waiting(self, seconds: float) -> list[ChangeRequest]:
-        """Return all waiting requests as soon as there are any, or none after `seconds`."""
-        try:
+        That is as soon as there are any, or else after `seconds`.
+        """
+        with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                while not self._asks:
+                while not (self._asks or self._followed):
                     self._more.clear()
                     await self._more.wait()
-        except TimeoutError:
-            return []
-        for each in self._asks.values():
-            each.was_told = True
-        return list(self._asks.values())
+        followed, self._followed = self._followed, set()
+        return list(self._asks.values()), sorted(followed)
 
-    def accept(self, change_request_id: str) -> None:
-        """Carry out and answer a request that its object has taken up, unless it is over."""
-        ask = self._asks.pop(change_request_id, None)
-        if ask is None:
-            return
+    def carry_out(self, change_request_id: str) -> bool:
+        """Carry a request out, and return whether that is done. If not, its client has an error."""
+        ask = self._asks.get(change_request_id)
+        if ask is None or ask.result is not None:
+            return ask is not None
         try:
-            ask.answer.resolve(self._tables.carry_out(ask.operation, ask.body, ask.caller))
+            ask.result = self._tables.carry_out(ask.operation, ask.body, ask.caller)
         except DynamoDBError as error:
-            ask.answer.fail(error)
+            self.end(change_request_id, error)
         except StorageFailed as error:
             logger.error("the control store refuses: %s", error)
-            ask.answer.fail(InternalServerError("Internal server error"))
+            self.end(change_request_id, InternalServerError("Internal server error"))
+        else:
+            self.on_change(ask.name, ask.before, ask.after)
+        return ask.result is not None
 
-    def refuse(self, change_request_id: str, error: str, message: str) -> None:
-        """Refuse a request with one of the errors in REFUSALS, unless it is over already."""
-        ask = self._asks.pop(change_request_id, None)
-        if ask is not None:
-            ask.answer.fail(REFUSALS[error](message))
+    def end(self, change_request_id: str, error: DynamoDBError | None = None) -> None:
+        """Answer a request with its result, or with the error if it has not been carried out."""
+        if (ask := self._asks.pop(change_request_id, None)) is None:
+            return
+        if ask.result is not None:
+            ask.answer.resolve(ask.result)
+        else:
+            ask.answer.fail(error or ServiceUnavailable(AWAY))
 
     def _ask(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         change = self._tables.prepare(operation, body, caller)
         name = change.after.name
+        before, after = _said(operation, body, change)
+        if caller is self._tables.follower:
+            result = self._tables.carry_out(operation, body, caller)
+            self.on_change(name, before, after)
+            self._followed.add(name)
+            self._more.set()
+            return result
         if self.is_open(name):
             raise ResourceInUseException(f"{IN_USE}: Table is being changed: {name}")
         if len(self._asks) >= CONTROL_PLANE_OPERATIONS_MAX:
@@ -147,7 +163,6 @@ class ChangeRequests:
                 f"Subscriber limit exceeded: Only {CONTROL_PLANE_OPERATIONS_MAX} tables can be "
                 "created, updated, or deleted simultaneously"
             )
-        before, after = _said(operation, body, change)
         if before == after:
             return self._tables.carry_out(operation, body, caller)
         ask = ChangeRequest(str(machine.new_uuid()), operation, name, before, after, body, caller)
@@ -159,14 +174,9 @@ class ChangeRequests:
         return ask.answer
 
     def _give_up(self, change_request_id: str) -> None:
-        ask = self._asks.pop(change_request_id, None)
-        if ask is None:
-            return
-        logger.error("%s of table %s: the operator has not decided", ask.operation, ask.name)
-        if ask.was_told:
-            ask.answer.fail(InternalServerError(UNKNOWN_OUTCOME))
-        else:
-            ask.answer.fail(ServiceUnavailable(AWAY))
+        if (ask := self._asks.get(change_request_id)) is not None:
+            logger.error("%s of table %s: the operator is late", ask.operation, ask.name)
+            self.end(change_request_id)
 
 
 def _said(operation: str, body: Members, change: Change) -> tuple[Members | None, Members | None]:

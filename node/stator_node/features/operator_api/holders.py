@@ -2,18 +2,17 @@
 
     holder/TABLE   a record of the control store, version 1: a `Holder`, with its "spec"
 
-A holder may be without a spec. That of a table which was deleted with its object stays for a while,
-so that the object's renamed successor does not start empty. And the archive has holders alone.
+A holder may be without a spec. That of a deleted table stays for a while, so that its object
+follows it, and a renamed successor does not start empty. And the archive has holders alone.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 
-from stator_core.features.operator_api.specs.holder import Holder
+from stator_core.features.operator_api.specs.holder import Holder, TableSpec
 from stator_core.json_types import Members
-from stator_core.records import Record, from_json, to_json
+from stator_core.records import from_json, to_json
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock
@@ -21,20 +20,6 @@ from stator_node.roles.archived_records import ArchivedRecords, ByName
 
 DELETED_SECONDS: Final = 3_600  # or for as long as the table can be undeleted
 DELETED_MAX: Final = 1_000
-
-
-@dataclass(frozen=True, slots=True)
-class TableSpec(Record):
-    """An object's spec. `body` is what `desired_table.parse` takes, or None if it is unknown.
-
-    With `deleting`, the table is to be deleted. Then `body` only says whether it is still
-    protected.
-    """
-
-    uid: str
-    generation: int
-    body: Members | None
-    deleting: bool = False
 
 
 class Holders:
@@ -68,7 +53,7 @@ class Holders:
         self._save(name, holder, to_json(spec))
 
     def forget_spec(self, name: str) -> None:
-        """Remove a spec, and its holder unless that has deleted the table."""
+        """Remove a spec, and its holder unless the table was deleted."""
         if (holder := self.get(name)).deleted_at:
             self._save(name, holder, None)
         else:

@@ -9,14 +9,16 @@
     GET     /v1/tables/TABLE    one of them
     PUT     /v1/tables/TABLE    {"uid", "generation", "table", "claim"}: its object wants it so
                                 "claim" is a `Claim` of `specs/holder.py`
-    DELETE  /v1/tables/TABLE    {"uid", "generation", "table", "table_id"}: its object wants it to
-                                go, with all items; where "table" is protected it stays
+    DELETE  /v1/tables/TABLE    {"uid", "table_id", "asked_at", "is_final"}: its object wants it to
+                                go, with all items; that is judged once
     GET     /v1/owners/TABLE    {"owner"} of that table: a namespace, "" for the pool's, or null
     PUT     /v1/holders/TABLE   {"global_table"}: which spec of its GlobalTable is carried out
     DELETE  /v1/holders/TABLE   {"uid", "releases"}: its object goes, and the table stays
     GET     /v1/usage?owner=NS&prefix=P  what a team's quota counts of each of its tables
     GET     /v1/asks?wait=20    clients' changes of tables, as soon as any wait, or after 20 s none
-    DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
+                                and "outdated", the Tables whose tables have followed another Region
+    PUT     /v1/asks/ASK        Kubernetes allows it, so it is carried out
+    DELETE  /v1/asks/ASK        its client is answered; {"error", "message"} if it is refused
     PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is rebuilt elsewhere
     POST    /v1/deletions       {"volume", "uid", "evidence", "reason"}: log and audit its deletion
@@ -163,7 +165,8 @@ class OperatorRequests:
                 ("DELETE", "holders", 2): tables.retain,
                 ("GET", "usage", 1): tables.usage,
                 ("GET", "asks", 1): tables.list_change_requests,
-                ("DELETE", "asks", 2): tables.refuse_change_request,
+                ("PUT", "asks", 2): tables.carry_out_change_request,
+                ("DELETE", "asks", 2): tables.end_change_request,
             }
 
     async def answer(self, request: OperatorRequest) -> Members:

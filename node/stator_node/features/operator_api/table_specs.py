@@ -1,24 +1,25 @@
-"""Stores the specs of `Table` objects, and reconciles tables with them request by request.
+"""Stores the specs of `Table` objects, and carries out their edits request by request.
 
 In: what the operator says of each object (`requests.py`), and the tables that there are.
-Out: table operations for `tables/lifecycle.py`, as a client would ask for them
-(`stator_core.features.operator_api.specs.table_steps`), and how far each table has come.
+Out: table operations for `tables/lifecycle.py`, as a client would ask for them (the core's
+`specs/edits.py` and `specs/table_steps.py`), and how far each table has come.
 
 Invariants: a spec is in the control store before anything follows from it, so steps go on where the
 operator, or this process, has gone meanwhile; a table has one object, and only who names the object
 before it takes its place; while a client's own request for a table is under way
 (`change_requests.py`), no step is taken for that table; an undeleted table begins without a spec;
-a table that has vanished is created again only if the operator says so; a deletion that has not
-begun holds only while the operator repeats it, and not for a table that replaces its own.
+a table that has vanished is created again only if the operator says so; a deletion never waits
+here, and is judged once.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from http import HTTPStatus
+from typing import Protocol
 
 from stator_core.errors import (
     DynamoDBError,
@@ -28,13 +29,15 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.features.backups.requests import recovery
-from stator_core.features.operator_api.specs import desired_table, losses, table_steps
+from stator_core.features.global_tables.membership.deletion import why_kept
+from stator_core.features.operator_api.specs import desired_table, edits, losses, parts, table_steps
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
-from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
+from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin, TableSpec
 from stator_core.features.operator_api.specs.reserved_units import reserved_units
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
 from stator_core.json_types import Members
-from stator_core.model.replicas.marks import NOT_DELETED
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.settings import Settings
 from stator_core.model.tables.encryption import named_key
 from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.table import Table
@@ -43,7 +46,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
-from stator_node.features.operator_api.holders import Holders, TableSpec
+from stator_node.features.operator_api.holders import Holders
 from stator_node.features.operator_api.http_messages import Refused, malformed
 from stator_node.interfaces import (
     ApiOperation,
@@ -60,7 +63,6 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 0.1
 REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may go away
-DELETION_SECONDS = 15.0  # how long a deletion is tried after the operator last asked for it
 OBJECTS_APPLY = (
     "If it had a manifest, apply that again. A Table, Trigger or GlobalTable object of this table "
     "name switches on what its spec asks for."
@@ -77,7 +79,16 @@ class Progress:
 
 
 SETTLED = Progress(settled=True)
-CANCELLED = 0  # the generation after a cancelled deletion, so that the operator sends a spec again
+# These obstacles pass by themselves.
+PASSING = ResourceInUseException, LimitExceededException, ServiceUnavailable
+
+
+class Regions(Protocol):
+    """What an object can ask of a replica's agreement. Both raise StorageFailed."""
+
+    def share(self, name: str, names: Collection[str], final: Settings) -> None: ...
+
+    def delete_replica(self, name: str, asked_at: float) -> None: ...
 
 
 class TableSpecs:
@@ -109,7 +120,8 @@ class TableSpecs:
         self._desired: dict[str, DesiredTable | None] = {}
         self._progress: dict[str, Progress] = {}
         self._look_at: dict[str, float] = {}  # monotonic: when each that is not settled is due
-        self._delete_until: dict[str, float] = {}  # monotonic
+        self.regions: Regions | None = None
+        asks.on_change = self._note_change
         self.on_new_owner: Callable[[Table], None] = lambda _: None
         self.holders = Holders(Records(store, "holder", tables.storage_failed), catalog, clock)
         for name, spec in self.holders.specs().items():
@@ -179,12 +191,12 @@ class TableSpecs:
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
-        if present and former_tables(present) and is_new:
-            self._check_nothing_dropped(desired, present)
-        body, withheld = self._without_losses(wanted.body, desired, claim)
+        if present and former_tables(present) and is_new and claim.origin is not Origin.MIRRORED:
+            _check_nothing_dropped(desired, present)
+        edited, withheld = edits.judge(wanted.body, desired, claim, known, holder, present)
         if present is not None and (is_new or present.owner is None):
             self._take_over(present, claim)
-        wanted = replace(wanted, body=body)
+        wanted = replace(wanted, edits=edited)
         is_spared = losses.DELETION in withheld
         holder = Holder(
             namespace=claim.namespace,
@@ -201,28 +213,29 @@ class TableSpecs:
             self._scaling.disown(name, desired.scaling)
         self._write(name, wanted, holder)
 
-    def delete(self, name: str, wanted: TableSpec, *, is_final: bool = False) -> None:
-        """Store an object's wish to delete its table, with all items.
-
-        Raises Refused, StorageFailed.
+    def delete(self, name: str, uid: str, asked_at: float, *, is_final: bool) -> None:
+        """Delete a table for its object, which was deleted at `asked_at`, or keep it for good.
 
         `is_final` says that the deletion cannot be part of a rename, so the name is free for an
-        empty table.
+        empty table. Raises Refused if it cannot be judged now, and StorageFailed.
         """
-        assert wanted.deleting
-        known, present = self._wanted.get(name), self._catalog.tables.get(name)
-        if known is None and present is None:
+        self._check_object(name, uid, None)
+        known, table = self._wanted.get(name), self._catalog.visible(name)
+        if table is None:
+            if known is not None:
+                self._forget(name)
             return
-        if wanted.body is not None:
-            _parsed(wanted.body)
-        self._check_object(name, wanted.uid, None)
-        holder = replace(self.holders.get(name), uid=wanted.uid)
-        if present is not None and not (known and known.deleting):
-            deleted_at = holder.deleted_at if is_final else self._clock.now()
-            holder = replace(holder, table_id=present.table_id, deleted_at=deleted_at)
-        if known != wanted:
-            self._write(name, wanted, holder)
-        self._delete_until[name] = self._clock.monotonic() + DELETION_SECONDS
+        if known is not None and known.deleting:
+            return
+        # A client's protection that no object has shown yet is not this object's to end.
+        is_guarded = table.deletion_protection and not (known and _has_protected(known))
+        if table.shown_status != "DELETING" and not (is_guarded or why_kept(table, asked_at)):
+            try:
+                self._delete_table(table, asked_at)
+            except DynamoDBError as error:
+                reason = "Postponed" if isinstance(error, PASSING) else "StepRefused"
+                raise Refused(HTTPStatus.CONFLICT, reason, error.message or "") from None
+        self._note_deletion(known or TableSpec(uid, 0, None), table, is_final=is_final)
 
     def retain(self, name: str, uid: str, *, releases: bool) -> None:
         """Keep the table of an object that is being deleted. Raises StorageFailed.
@@ -233,12 +246,11 @@ class TableSpecs:
         known, present = self._wanted.get(name), self._catalog.visible(name)
         if not known or known.uid != uid or not present or present.shown_status == "DELETING":
             return
-        if known.deleting:
-            self._cancel_deletion(present)
         if releases:
             self._set_owner(present, None)
         holder = self.holders.get(name)
         holder = replace(holder, uid=uid, revision=holder.revision + 1, digest="", deletes=0)
+        holder = replace(holder, deleted_at=None, is_final=False)
         self.holders.save(name, replace(holder, namespace=None) if releases else holder)
 
     def object_of(self, name: str) -> TableSpec | None:
@@ -255,6 +267,17 @@ class TableSpecs:
     def progress(self, name: str) -> Progress:
         """Return how far a table's spec is reconciled."""
         return self._progress.get(name, SETTLED)
+
+    def mirror(self, name: str) -> Members | None:
+        """Return the spec as it is to be, if its table has changed without it."""
+        spec, desired = self._wanted.get(name), self._desired.get(name)
+        table, holder = self._catalog.visible(name), self.holders.get(name)
+        if not (spec and spec.body and desired and table and table.table_id == holder.table_id):
+            return None
+        if table.shown_status in ("CREATING", "DELETING"):
+            return None
+        found = edits.to_mirror(self._unscaled(desired), table, spec.edits, holder.withheld)
+        return parts.with_parts(spec.body, desired_table.body_of(table), found) if found else None
 
     def scaling_of(self, name: str) -> tuple[str, str] | None:
         """Return a reason and a message about a table's auto scaling, if there are any."""
@@ -277,8 +300,7 @@ class TableSpecs:
             for key, most in self._scaling.maxima(name).items() if self._scaling else ():
                 units = present[key.direction]
                 units[key.index] = max(most, units.get(key.index, 0))
-        # The spec of a deletion has not been checked against any quota.
-        wanted = None if spec is None or spec.deleting else spec.body
+        wanted = None if spec is None or spec.deleting else self.mirror(name) or spec.body
         return {
             "uid": spec and spec.uid,
             "wanted": wanted and reserved_units(wanted),
@@ -291,9 +313,7 @@ class TableSpecs:
         """Answer a client's UpdateContinuousBackups, unless the table's object says otherwise."""
         name, days = recovery.parse_update(body)
         desired = self._desired.get(name)
-        differs = desired is not None and desired.recovery_days not in (None, days)
-        # Switching it off frees a deletion that waits for the store.
-        if differs and not self._wanted[name].deleting:
+        if desired is not None and desired.recovery_days not in (None, days):
             raise ValidationException(
                 f"Point in time recovery of table {name} is set by its Table object: change or "
                 "remove spec.pointInTimeRecovery there"
@@ -304,9 +324,6 @@ class TableSpecs:
 
     def _advance(self, name: str) -> None:
         """Take one step for a table, unless it must wait."""
-        if self._wanted[name].generation == CANCELLED and not self._wanted[name].deleting:
-            self._pause(name, "its deletion was cancelled, and the operator has sent no spec since")
-            return
         if name in self._unanswered:
             self._take(name, *self._unanswered.pop(name))
             return
@@ -317,24 +334,16 @@ class TableSpecs:
         present, desired = self._catalog.visible(name), self._desired[name]
         step: Step | Waiting | None
         if self._wanted[name].deleting:
-            # A restore or an import may have taken the name since the last look.
-            if present is None or (present.status == "CREATING" and present.fill is not None):
+            if present is None or present.table_id != self.holders.get(name).table_id:
                 self._forget(name)
                 return
-            is_late = self._clock.monotonic() > self._delete_until[name]
-            is_replaced = present.replaces == self.holders.get(name).table_id
-            if (is_late or is_replaced) and present.shown_status != "DELETING":
-                self._cancel_deletion(present)
-                return
-            step = _deletion(desired, present)
+            step = Waiting("the table is DELETING") if present.shown_status == "DELETING" else None
         elif not self._bind(name, present):
             self._pause(name, "the table for which the spec was sent has vanished")
             return
         else:
             assert desired is not None
-            if self._scaling is not None and present is not None:
-                desired = self._scaling.want(desired)
-            step = table_steps.next_step(desired, present)
+            step = self._next_step(desired, present)
         if step is None:
             self._progress[name] = SETTLED
             del self._look_at[name]
@@ -343,24 +352,56 @@ class TableSpecs:
         else:
             self._take(name, step)
 
+    def _next_step(self, desired: DesiredTable, present: Table | None) -> Step | Waiting | None:
+        """Forget the edits that the table has, and return what to do about the others."""
+        if present is None:
+            return table_steps.next_step(desired, None)
+        if self._scaling is not None:
+            self._scaling.want(desired)
+        spec, holder = self._wanted[present.name], self.holders.get(present.name)
+        left = edits.to_change(desired, present, spec.edits, holder.withheld)
+        if present.shown_status != "CREATING" and not left.issuperset(spec.edits):
+            self._write(present.name, replace(spec, edits=sorted(left & set(spec.edits))), holder)
+        return table_steps.next_step(self._unscaled(desired), present, left)
+
+    def _unscaled(self, desired: DesiredTable) -> DesiredTable:
+        return desired if self._scaling is None else self._scaling.rest_of(desired)
+
     def _take(self, name: str, step: Step, answer: Pending[bytes] | None = None) -> None:
         """Take a step. `answer` is set if an earlier look has begun the step already."""
         try:
             if answer is None:
                 logger.info("table %s: %s, as its object wants it", name, step.operation)
                 answer = as_pending(self._operations[step.operation](step.body, self._caller))
+                self._share(name, step.part)
             if answer.done:
                 answer.result()
             else:
                 self._unanswered[name] = step, answer
-        except (ResourceInUseException, LimitExceededException, ServiceUnavailable) as error:
-            # These obstacles pass by themselves.
+        except PASSING as error:
             self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
         except DynamoDBError as error:
             refused = (error.name(), error.message or "")
             self._rest(name, Progress(settled=False, refused=refused), REFUSED_SECONDS)
         else:
             self._rest(name, Progress(settled=False, waiting=step.operation), 0.0)
+
+    def _share(self, name: str, part: str) -> None:
+        """Give other Regions an edit's final value together with its first step."""
+        desired = self._desired[name]
+        if self.regions and desired and Agreement.of(self._catalog.visible(name)):
+            if final := edits.final_settings(self._unscaled(desired), part):
+                self.regions.share(name, final.keys(), final)
+
+    def _delete_table(self, table: Table, asked_at: float) -> None:
+        named = {"TableName": table.name}
+        if table.deletion_protection:
+            unprotected = named | {"DeletionProtectionEnabled": False}
+            self._tables.carry_out("UpdateTable", unprotected, self._caller)
+        if self.regions and Agreement.of(table):
+            self.regions.delete_replica(table.name, asked_at)
+        else:
+            self._tables.carry_out("DeleteTable", named, self._caller)
 
     def _look_again(self, name: str) -> None:
         if self._desired.get(name) is not None:
@@ -412,56 +453,27 @@ class TableSpecs:
             self.holders.save(name, replace(holder, table_id=table_id))
         return holder.table_id in ("", table_id)
 
-    def _cancel_deletion(self, table: Table) -> None:
-        """Cancel a deletion, and replace its spec by the table's present state.
+    def _note_change(self, name: str, before: Members | None, after: Members | None) -> None:
+        """Let the change of a client or another Region end what the object wanted of its parts."""
+        spec, holder = self._wanted.get(name), self.holders.get(name)
+        if spec is None:
+            return
+        if before is None:  # The spec was for another table.
+            self._forget(name)
+        elif after is None:
+            self._note_deletion(spec, self._catalog.tables[name], is_final=True)
+        else:
+            changed = parts.changed_parts(before, after)
+            edited = [part for part in spec.edits if part not in changed]
+            withheld = [loss for loss in holder.withheld if losses.part_of(loss) not in changed]
+            if (len(edited), len(withheld)) != (len(spec.edits), len(holder.withheld)):
+                self._write(name, replace(spec, edits=edited), replace(holder, withheld=withheld))
+            self._look_again(name)
 
-        The spec of a deletion was never checked.
-        """
-        logger.warning("table %s stays: nobody asks for its deletion any more", table.name)
-        spec = TableSpec(self._wanted[table.name].uid, CANCELLED, desired_table.body_of(table))
-        self._write(table.name, spec, replace(self.holders.get(table.name), deleted_at=None))
-
-    def _without_losses(
-        self, body: Members, desired: DesiredTable, claim: Claim
-    ) -> tuple[Members, list[str]]:
-        """Return the spec to carry out, and the changes that it leaves out. Raises Refused."""
-        name, origin = desired.name, claim.origin
-        if (table := self._catalog.visible(name)) is None or origin is Origin.CONFIRMED:
-            return body, []
-        holder, known = self.holders.get(name), self._wanted.get(name)
-        earlier = known.body if known and known.body else {}
-        is_asked = origin is Origin.EDITED or body == earlier
-        is_asked = is_asked and holder.table_id in ("", table.table_id)
-        if is_asked and not holder.withheld and origin is not Origin.OUTDATED:
-            return body, []
-        present = self._asks.asked_for(name) or desired_table.body_of(table)
-        is_restored = bool(table.replaces or (holder.name and not holder.uid))
-        is_restored |= losses.EXPIRY in holder.withheld
-        parsed = _parsed(present)
-        found = losses.losses(desired, parsed, table, is_restored=is_restored)
-        withheld = [each for each in found if not is_asked or each in holder.withheld]
-        withheld += losses.lost_safeguards(desired, parsed, claim, holder)
-        if withheld:
-            body = losses.without_losses(body, present, earlier, withheld)
-            try:
-                desired_table.parse(body)
-            except DynamoDBError:  # as for an index of another billing mode
-                raise Refused(HTTPStatus.CONFLICT, "ChangesWithheld", ", ".join(withheld)) from None
-        return body, withheld
-
-    def _check_nothing_dropped(self, desired: DesiredTable, undeleted: Table) -> None:
-        """Refuse a spec that would drop indexes or tags of an undeleted table.
-
-        Clients' changes were written into the deleted object, so its manifest may lack them.
-        """
-        body = self._asks.asked_for(undeleted.name) or desired_table.body_of(undeleted)
-        if dropped := table_steps.dropped_parts(desired, _parsed(body)):
-            message = (
-                f"table {undeleted.name} was undeleted, and this spec would drop its "
-                f"{', '.join(dropped)}: write each into the spec as the table has it. A later "
-                "edit can remove it"
-            )
-            raise Refused(HTTPStatus.CONFLICT, "Contradicts", message)
+    def _note_deletion(self, spec: TableSpec, table: Table, *, is_final: bool) -> None:
+        holder = replace(self.holders.get(table.name), uid=spec.uid, table_id=table.table_id)
+        holder = replace(holder, deleted_at=self._clock.now(), is_final=is_final)
+        self._write(table.name, replace(spec, body=None, deleting=True, edits=[]), holder)
 
     def _write(self, name: str, wanted: TableSpec, holder: Holder) -> None:
         self.holders.save_with(name, holder, wanted)
@@ -471,14 +483,11 @@ class TableSpecs:
         if self._scaling is not None:
             self._scaling.forget(name)
         self.holders.forget_spec(name)
-        self._delete_until.pop(name, None)
         for known in (self._wanted, self._desired, self._progress, self._look_at, self._unanswered):
             known.pop(name, None)
 
     def _remember(self, name: str, wanted: TableSpec) -> None:
         self._wanted[name] = wanted
-        if wanted.deleting:
-            self._delete_until[name] = self._clock.monotonic() + DELETION_SECONDS
         try:
             desired = None if wanted.body is None else desired_table.parse(wanted.body)
         except DynamoDBError as error:
@@ -500,19 +509,22 @@ def _parsed(body: Members) -> DesiredTable:
         raise Refused(HTTPStatus.UNPROCESSABLE_ENTITY, "InvalidTable", message) from error
 
 
-def _deletion(desired: DesiredTable | None, present: Table) -> Step | Waiting:
-    if present.shown_status == "DELETING":
-        return Waiting("the table is DELETING")
-    if mark := present.marks.get(NOT_DELETED):
-        return Waiting(
-            f"the table was separated from {mark.regions} during its deletion, and may be the last "
-            f"copy: back it up, then run `stator regions dismiss-loss --table {present.name}`"
+def _has_protected(spec: TableSpec) -> bool:
+    return parts.PROTECTION in (*parts.parts_of(spec.body or {}), *spec.edits)
+
+
+def _check_nothing_dropped(desired: DesiredTable, undeleted: Table) -> None:
+    """Refuse a spec that would drop indexes or tags of an undeleted table.
+
+    Clients' changes were written into the deleted object, so its manifest may lack them.
+    """
+    if dropped := table_steps.dropped_parts(desired, _parsed(desired_table.body_of(undeleted))):
+        message = (
+            f"table {undeleted.name} was undeleted, and this spec would drop its "
+            f"{', '.join(dropped)}: write each into the spec as the table has it. A later "
+            "edit can remove it"
         )
-    is_kept = desired is None or desired.create.deletion_protection
-    if present.deletion_protection and not is_kept:
-        body = {"TableName": present.name, "DeletionProtectionEnabled": False}
-        return Step("UpdateTable", body)
-    return Step("DeleteTable", {"TableName": present.name})
+        raise Refused(HTTPStatus.CONFLICT, "Contradicts", message)
 
 
 def _is_going(name: str) -> Refused:

@@ -1,8 +1,6 @@
 """The operator API's handlers for tables: see `requests.py`.
 
-In: requests of the operator, where `Table` objects are the truth. Out: JSON, or `Refused`. A PUT or
-DELETE with `ask` says that the object has taken up a client's request: it is carried out then.
-Invariant: a client's request is accepted only with the spec that it leads to, on record first.
+In: requests of the operator. Out: JSON, or `Refused`.
 """
 
 from __future__ import annotations
@@ -11,8 +9,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from stator_core.engine.scheduling import WorkClass
+from stator_core.features.global_tables.membership import deletion
 from stator_core.features.operator_api.specs import desired_table
-from stator_core.features.operator_api.specs.holder import Claim, Origin
+from stator_core.features.operator_api.specs.holder import Claim, Origin, TableSpec
 from stator_core.json_types import Members
 from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.status import table_in
@@ -24,7 +23,6 @@ from stator_node.engine.supervisor.deleted_tables import keyless_tables, needed_
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
-from stator_node.features.operator_api.holders import TableSpec
 from stator_node.features.operator_api.http_messages import (
     OperatorRequest,
     check_members,
@@ -37,7 +35,7 @@ from stator_node.scheduler import running_scheduler
 
 WAIT_SECONDS_MAX = 30
 NOBODY = "nobody"
-_PUT = {"uid": str, "generation": int, "table": dict, "claim": dict, "replaces": str, "ask": str}
+_PUT = {"uid": str, "generation": int, "table": dict, "claim": dict, "replaces": str}
 _CLAIM = {
     "namespace": str,
     "name": str,
@@ -46,15 +44,9 @@ _CLAIM = {
     "table_id": str,
     "origin": str,
     "deletes": int,
+    "mirrored": dict,
 }
-_DELETE = {
-    "uid": str,
-    "generation": int,
-    "table": dict,
-    "table_id": str,
-    "is_final": bool,
-    "ask": str,
-}
+_DELETE = {"uid": str, "table_id": str, "asked_at": int, "is_final": bool}
 _REFUSAL = {"error": str, "message": str}
 
 
@@ -129,22 +121,20 @@ class OperatorTables:
         members = check_members(request.members, _PUT, required)
         spec = TableSpec(members["uid"], members["generation"], members["table"])
         self.wanted.put(request.path[1], spec, members.get("replaces"), _claim(members["claim"]))
-        return self._accepted(request.path[1], members)
+        return await self.get(request)
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """Store an object's wish to delete its table.
+        """Judge an object's wish to delete its table.
 
         `table_id` is of the table that the operator saw, and empty if it saw none. A
         request that was under way during an undeletion thus leaves the undeleted table alone.
         """
-        members = check_members(request.members, _DELETE, frozenset({"uid", "table_id"}))
-        generation, table = members.get("generation", 0), members.get("table")
-        spec = TableSpec(members["uid"], generation, table, deleting=True)
-        present = self.catalog.visible(request.path[1])
+        members = check_members(request.members, _DELETE, frozenset(_DELETE))
+        name, present = request.path[1], self.catalog.visible(request.path[1])
         if present is None or present.table_id == members["table_id"]:
-            is_final = "ask" in members or members.get("is_final", False)
-            self.wanted.delete(request.path[1], spec, is_final=is_final)
-        return self._accepted(request.path[1], members)
+            uid, asked_at, is_final = members["uid"], members["asked_at"], members["is_final"]
+            self.wanted.delete(name, uid, asked_at, is_final=is_final)
+        return await self.get(request)
 
     async def get_owner(self, request: OperatorRequest) -> Members:
         return {"owner": self.owner(request.path[1])}
@@ -163,31 +153,40 @@ class OperatorTables:
         return {}
 
     async def list_change_requests(self, request: OperatorRequest) -> Members:
-        """List the clients' requests that wait for an object to take them up."""
+        """List the clients' requests that wait, and the objects whose tables have changed."""
         more = set(request.query) - {"wait"}
         text = request.query.get("wait", "0")
         if more or not (text.isascii() and text.isdecimal() and int(text) <= WAIT_SECONDS_MAX):
             raise malformed(f"the query is wait=SECONDS, at most {WAIT_SECONDS_MAX}")
-        return {"asks": [each.members() for each in await self.asks.waiting(int(text))]}
+        asks, followed = await self.asks.waiting(int(text))
+        holders = (self.wanted.holders.get(name) for name in followed)
+        return {
+            "asks": [ask.members() for ask in asks],
+            "outdated": [[holder.namespace, holder.name] for holder in holders if holder.name],
+        }
 
-    async def refuse_change_request(self, request: OperatorRequest) -> Members:
-        """Refuse a client's request that no object takes up."""
+    async def carry_out_change_request(self, request: OperatorRequest) -> Members:
+        check_members(request.members, {})
+        return {"is_carried_out": self.asks.carry_out(request.path[1])}
+
+    async def end_change_request(self, request: OperatorRequest) -> Members:
+        """Answer a client: with its result, or else with the error that the operator names."""
+        if not request.members:
+            self.asks.end(request.path[1])
+            return {}
         members = check_members(request.members, _REFUSAL, frozenset(_REFUSAL))
         if members["error"] not in REFUSALS:
             raise malformed(f"error is none of {', '.join(sorted(REFUSALS))}")
-        self.asks.refuse(request.path[1], members["error"], members["message"])
+        self.asks.end(request.path[1], REFUSALS[members["error"]](members["message"]))
         return {}
-
-    def _accepted(self, name: str, members: Members) -> Members:
-        if "ask" in members:
-            self.asks.accept(members["ask"])
-        return self._entry(name, self._partition_counts(name))
 
     def _entry(self, name: str, counts: dict[str, Members]) -> Members:
         table, wanted = self.catalog.visible(name), self.wanted.object_of(name)
         progress = self.wanted.progress(name)
         refused, scaling = progress.refused, self.wanted.scaling_of(name)
         check = None if table is None else self.last_check(table)
+        mirror = self.wanted.mirror(name)
+        why_kept = deletion.why_kept(table, 0.0) if table and wanted and wanted.deleting else None
         return {
             "name": name,
             "description": None if table is None else self._description(table),
@@ -199,6 +198,8 @@ class OperatorTables:
             "waiting": progress.waiting,
             "refused": None if refused is None else {"error": refused[0], "message": refused[1]},
             "partitions": counts.get(name, {"total": 0, "leaderless": 0, "lacking": 0}),
+            **({"mirror": mirror} if mirror else {}),
+            **({"why_kept": why_kept} if why_kept else {}),
             **({"over_quota": True} if table and table.is_over_quota else {}),
             **({"undeleted": True} if table and table.undeletions else {}),
             **({"replaces": table.replaces} if table and table.replaces else {}),

@@ -128,6 +128,7 @@ def _tables(
     role.operations |= changes.operations()
     role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups
     if (regions := feature.find(GlobalTables).service) is not None:
+        specs.regions = regions
         regions.change_by(changes.operations())
         role.operations |= regions.operations()
     cluster = role.catalog, data.view, data.supervisor

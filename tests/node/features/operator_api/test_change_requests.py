@@ -10,7 +10,6 @@ import orjson
 import pytest
 
 from stator_core.errors import (
-    InternalServerError,
     ResourceInUseException,
     ResourceNotFoundException,
     ServiceUnavailable,
@@ -49,13 +48,17 @@ class Asked:
         return answer
 
     async def one(self) -> ChangeRequest:
-        (ask,) = await self.asks.waiting(0)
+        (ask,), _ = await self.asks.waiting(0)
         return ask
+
+    def accept(self, ask: ChangeRequest) -> None:
+        self.asks.carry_out(ask.change_request_id)
+        self.asks.end(ask.change_request_id)
 
     async def accepted(self, operation: str, **body: Any) -> Any:
         """The answer to a request that the operator takes up at once."""
         pending = self.waits(operation, **body)
-        self.asks.accept((await self.one()).change_request_id)
+        self.accept(await self.one())
         content = await pending
         await self.node.rest()
         return orjson.loads(content) if content else None
@@ -76,7 +79,7 @@ def test_a_table_is_made_when_the_operator_accepts_and_not_before() -> None:
         assert ask.after == create_body()
         assert asked.node.catalog.tables == {}
 
-        asked.asks.accept(ask.change_request_id)
+        asked.accept(ask)
         shown = orjson.loads(await pending)["TableDescription"]
         assert shown["TableStatus"] == "CREATING"
         await asked.node.rest()
@@ -93,7 +96,7 @@ def test_a_change_request_says_what_changes_and_the_answer_is_the_requests_own()
         ask = await asked.one()
         assert ask.before == create_body()
         assert ask.after == create_body(Tags=TAGS)
-        asked.asks.accept(ask.change_request_id)
+        asked.accept(ask)
         assert body_of(asked.node.catalog.tables["Music"]) == create_body(Tags=TAGS)
 
         setting = {"AttributeName": "ends", "Enabled": True}
@@ -105,7 +108,7 @@ def test_a_change_request_says_what_changes_and_the_answer_is_the_requests_own()
         pending = asked.waits("DeleteTable", TableName="Music")
         ask = await asked.one()
         assert ask.after is None
-        asked.asks.accept(ask.change_request_id)
+        asked.accept(ask)
         status = orjson.loads(await pending)["TableDescription"]["TableStatus"]
         assert status == "DELETING"
 
@@ -121,7 +124,7 @@ def test_mistakes_are_answered_at_once() -> None:
         await asked.accepted("CreateTable", **create_body())
         with pytest.raises(ResourceInUseException, match="Table already exists"):
             asked.send("CreateTable", **create_body())
-        assert await asked.asks.waiting(0) == []
+        assert await asked.asks.waiting(0) == ([], [])
 
     story(tell)
 
@@ -131,7 +134,7 @@ def test_a_request_that_was_only_checked_uses_no_identifier_up() -> None:
         for _ in range(3):
             asked.waits("CreateTable", **create_body())
             ask = await asked.one()
-            asked.asks.refuse(ask.change_request_id, "ValidationException", "no")
+            asked.asks.end(ask.change_request_id, ValidationException("no"))
         await asked.accepted("CreateTable", **create_body())
         assert asked.node.catalog.tables["Music"].identifier == 1
 
@@ -173,15 +176,14 @@ def test_without_the_operators_answer_a_client_is_answered_in_time_and_nothing_i
         pending = asked.waits("CreateTable", **create_body())
         if told:
             await asked.one()
-        error = InternalServerError if told else ServiceUnavailable
         begun = asyncio.get_running_loop().time()
-        with pytest.raises(error):
+        with pytest.raises(ServiceUnavailable):
             await pending
         assert (
             asyncio.get_running_loop().time() - begun == PENDING_SECONDS_MAX < REQUEST_SECONDS_MAX
         )
         assert asked.node.catalog.tables == {}
-        assert await asked.asks.waiting(0) == []
+        assert await asked.asks.waiting(0) == ([], [])
 
     story(tell)
 
@@ -190,11 +192,27 @@ def test_an_answer_that_comes_too_late_or_twice_does_nothing() -> None:
     async def tell(asked: Asked) -> None:
         pending = asked.waits("CreateTable", **create_body())
         ask = await asked.one()
-        with pytest.raises(InternalServerError):
+        with pytest.raises(ServiceUnavailable):
             await pending
-        asked.asks.accept(ask.change_request_id)
-        asked.asks.refuse(ask.change_request_id, "ValidationException", "no")
+        asked.accept(ask)
+        asked.asks.end(ask.change_request_id, ValidationException("no"))
         assert asked.node.catalog.tables == {}
+
+    story(tell)
+
+
+@pytest.mark.parametrize("is_ended", [False, True])
+def test_a_request_that_was_carried_out_gets_its_own_answer_whatever_the_operator_says(is_ended):
+    async def tell(asked: Asked) -> None:
+        pending = asked.waits("CreateTable", **create_body())
+        ask = await asked.one()
+        assert asked.asks.carry_out(ask.change_request_id)
+        assert asked.asks.carry_out(ask.change_request_id)
+        assert (await asked.one()).members()["is_carried_out"]
+        if is_ended:
+            asked.asks.end(ask.change_request_id, ValidationException("no"))
+        assert pending.done == is_ended
+        assert orjson.loads(await pending)["TableDescription"]["TableName"] == "Music"
 
     story(tell)
 
@@ -203,9 +221,7 @@ def test_a_refusal_reaches_the_client_as_the_error_that_the_operator_names() -> 
     async def tell(asked: Asked) -> None:
         pending = asked.waits("CreateTable", **create_body())
         ask = await asked.one()
-        asked.asks.refuse(
-            ask.change_request_id, "ResourceInUseException", "Table already exists: Music"
-        )
+        asked.asks.end(ask.change_request_id, ResourceInUseException("Table already exists: Music"))
         with pytest.raises(ResourceInUseException, match="Table already exists: Music"):
             await pending
 
@@ -219,11 +235,11 @@ def test_who_waits_for_change_requests_gets_one_as_soon_as_it_comes() -> None:
         await asyncio.sleep(7)
         begun = loop.time()
         asked.waits("CreateTable", **create_body())
-        assert [each.name for each in await waiting] == ["Music"]
+        assert [each.name for each in (await waiting)[0]] == ["Music"]
         assert loop.time() == begun
 
-        asked.asks.accept((await asked.one()).change_request_id)
-        assert await asked.asks.waiting(30) == []
+        asked.accept(await asked.one())
+        assert await asked.asks.waiting(30) == ([], [])
         assert loop.time() == begun + 30
 
     story(tell)

@@ -3,13 +3,12 @@
 import asyncio
 from dataclasses import replace
 
-from stator_core.features.operator_api.specs.holder import Holder
+from stator_core.features.operator_api.specs.holder import Holder, TableSpec
 from stator_node.engine.storage.records import Records
 from stator_node.features.operator_api.holders import (
     DELETED_MAX,
     DELETED_SECONDS,
     Holders,
-    TableSpec,
 )
 from support.engine.scripted_links import LoopClock
 from support.one_node import Node

@@ -9,24 +9,19 @@ from typing import Any
 import pytest
 
 from stator_core.features.operator_api.specs.desired_table import body_of
-from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin
-from stator_core.model.replicas.marks import NOT_DELETED, marked
+from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin, TableSpec
+from stator_core.model.replicas.marks import LOST_COPY, marked
 from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.replication import Mark
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused
-from stator_node.features.operator_api.table_specs import (
-    DELETION_SECONDS,
-    TableSpec,
-    TableSpecs,
-)
+from stator_node.features.operator_api.table_specs import TableSpecs
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
 from support.engine.scripted_links import LoopClock
 from support.one_node import CALLER, Node, table_body
 from support.table_bodies import attributes, create_body, index, keys, ranged_body
 from support.virtual_time import run
 
-GONE = TableSpec("u1", 9, None, deleting=True)
 TAGS = [{"Key": "team", "Value": "records"}]
 PATIENCE_SECONDS = 120.0
 
@@ -63,6 +58,9 @@ class Kept:
                 if self.tables.progress(name).settled:
                     return
                 await asyncio.sleep(0.1)
+
+    def delete(self, uid: str = "u1", asked_at: float = 10) -> None:
+        self.tables.delete("Music", uid, asked_at, is_final=False)
 
     def stop(self) -> None:
         self._running.cancel()
@@ -203,14 +201,14 @@ def test_a_table_goes_with_its_items_and_its_spec_is_forgotten() -> None:
     async def tell(kept: Kept) -> None:
         kept.want()
         await kept.settle()
-        kept.tables.delete("Music", GONE)
+        kept.delete()
         kept.tables.look()
         assert kept.refusal(2)[1] == "Deleting"
         assert kept.refusal(1, "u2", "u1")[1] == "Deleting"
         await kept.settle()
         assert kept.node.catalog.tables == {}
         assert kept.tables.names() == []
-        kept.tables.delete("Music", GONE)  # Again, as after a crash of the operator.
+        kept.delete()  # Again, as after a crash of the operator.
         kept.want(1, "u2")
         await kept.settle()
         assert kept.body == create_body()
@@ -222,48 +220,66 @@ def test_only_its_object_takes_a_table_away() -> None:
     async def tell(kept: Kept) -> None:
         kept.want()
         with pytest.raises(Refused, match="belongs to the object with the uid u1"):
-            kept.tables.delete("Music", TableSpec("u2", 9, None, deleting=True))
+            kept.delete("u2")
 
     story(tell)
 
 
-def test_a_protected_table_stays_and_says_why_until_it_is_protected_no_more() -> None:
+@pytest.mark.parametrize("by", ["object", "client"])
+def test_a_deletion_ends_only_the_protection_that_its_object_had_set(by) -> None:
     async def tell(kept: Kept) -> None:
-        kept.want(DeletionProtectionEnabled=True)
+        kept.want(**{"DeletionProtectionEnabled": True} if by == "object" else {})
         await kept.settle()
-        kept.tables.delete("Music", GONE)
-        await asyncio.sleep(1)
-        progress = kept.tables.progress("Music")
-        assert progress.refused is not None
-        assert progress.refused[0] == "ValidationException"
-        assert "protected against deletion" in progress.refused[1]
+        catalog = kept.node.catalog
+        catalog.save(catalog.tables["Music"].changed(deletion_protection=True))
 
-        said = TableSpec("u1", 10, create_body(DeletionProtectionEnabled=True), deleting=True)
-        kept.tables.delete("Music", said)
-        await asyncio.sleep(10)
-        assert kept.tables.progress("Music").refused is not None
-        kept.tables.delete("Music", TableSpec("u1", 11, create_body(), deleting=True))
+        kept.delete()
         await kept.settle()
-        assert kept.node.catalog.tables == {}
+
+        assert ("Music" in catalog.tables) == (by == "client")
 
     story(tell)
 
 
-def test_an_object_does_not_repeat_a_deletion_that_a_lost_region_has_cancelled() -> None:
+@pytest.mark.parametrize("asked_at, stays", [(4, True), (6, False)])
+def test_a_deletion_that_is_older_than_the_loss_of_a_copy_is_never_carried_out(asked_at, stays):
     async def tell(kept: Kept) -> None:
         kept.want()
         await kept.settle()
         catalog = kept.node.catalog
-        catalog.save(marked(table := catalog.tables["Music"], NOT_DELETED, Mark("west", 1)))
-        kept.tables.delete("Music", GONE)
-        await asyncio.sleep(10)
-        assert "dismiss-loss" in kept.tables.progress("Music").waiting
+        catalog.save(marked(table := catalog.tables["Music"], LOST_COPY, Mark("west", 5)))
 
-        catalog.save(table)
+        kept.delete(asked_at=asked_at)
         await kept.settle()
-        assert catalog.tables == {}
+        assert ("Music" in catalog.tables) == stays
+        if stays:
+            catalog.save(table)
+            kept.delete(asked_at=asked_at)
+            await asyncio.sleep(30)
+            assert catalog.tables["Music"].status == "ACTIVE"
 
     story(tell)
+
+
+def test_only_an_edit_changes_a_table_and_neither_a_restart_nor_another_edit() -> None:
+    stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}}
+
+    async def telling() -> None:
+        kept = Kept(Node())
+        kept.want()
+        await kept.settle()
+        kept.node.life.carry_out("UpdateTable", {"TableName": "Music", **stream}, CALLER)
+        kept.stop()
+
+        again = Kept(Node(await kept.node.crash()))
+        again.node.life.resume()
+        await again.settle()
+        again.want(2, Tags=TAGS)
+        await again.settle()
+        assert again.body == again.tables.mirror("Music") == create_body(Tags=TAGS, **stream)
+        again.stop()
+
+    run(telling())
 
 
 def test_no_step_is_taken_while_a_clients_request_is_under_way() -> None:
@@ -293,21 +309,16 @@ def test_a_control_store_that_refuses_is_waited_for() -> None:
     story(tell)
 
 
-@pytest.mark.parametrize("is_applied_again", [False, True])
-def test_a_deletion_that_could_not_begin_does_not_stay_armed(is_applied_again) -> None:
+def test_a_deletion_that_could_not_begin_does_not_stay_armed() -> None:
     async def tell(kept: Kept) -> None:
-        kept.want(DeletionProtectionEnabled=True)
-        await kept.settle()
-        kept.tables.delete("Music", GONE)
-        if is_applied_again:
-            kept.want(1, "u2", "u1")
-        await asyncio.sleep(2 * DELETION_SECONDS)
+        kept.want()
+        kept.tables.look()
+        with pytest.raises(Refused, match="in use") as caught:
+            kept.delete()
+        await asyncio.sleep(60)
 
-        catalog = kept.node.catalog
-        catalog.save(catalog.tables["Music"].changed(deletion_protection=False))
-        await asyncio.sleep(10)
-
-        assert catalog.tables["Music"].status == "ACTIVE"
+        assert caught.value.reason == "Postponed"
+        assert kept.node.catalog.tables["Music"].status == "ACTIVE"
         assert not kept.tables.object_of("Music").deleting
 
     story(tell)

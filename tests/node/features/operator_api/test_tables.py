@@ -56,9 +56,16 @@ class Operator:
         request = OperatorRequest(method, tuple(path.split("/")), pairs, members)
         return await self._requests.answer(request)
 
-    async def delete(self, **more: Any) -> Any:
+    async def delete(self) -> Any:
         table_id = self.cluster.catalog.tables["Music"].table_id
-        return await self("DELETE", "tables/Music", uid="u1", table_id=table_id, **more)
+        when = {"asked_at": int(self.cluster.clock.now()), "is_final": False}
+        return await self("DELETE", "tables/Music", uid="u1", table_id=table_id, **when)
+
+    async def take_up(self) -> Any:
+        (ask,) = (await self("GET", "asks?wait=5"))["asks"]
+        assert await self("PUT", f"asks/{ask['id']}") == {"is_carried_out": True}
+        await self("DELETE", f"asks/{ask['id']}")
+        return ask
 
     async def refusal(self, method: str, path: str, **members: Any) -> tuple[int, str, str]:
         with pytest.raises(Refused) as caught:
@@ -118,27 +125,22 @@ def test_an_object_makes_a_table_that_is_active_when_its_partitions_have_leaders
 def test_a_clients_request_is_answered_when_its_object_is_there() -> None:
     async def story(operator: Operator) -> None:
         pending = operator.client("CreateTable", **create_body())
-        (ask,) = (await operator("GET", "asks?wait=5"))["asks"]
-        assert ask["before"] is None
-        # The reconcile of the new object may come first: it waits for the client's own request.
-        given = wish() | {"table": ask["after"]}
-        await operator("PUT", "tables/Music", **given)
-        await operator("PUT", "tables/Music", **given, ask=ask["id"])
+        assert (await operator.take_up())["before"] is None
+        await operator("PUT", "tables/Music", **wish())
         answer = orjson.loads(await pending)["TableDescription"]
         assert answer["TableStatus"] == "CREATING"
         entry = await operator.settled()
         assert entry["description"]["TableId"] == answer["TableId"]
 
         pending = operator.client("TagResource", ResourceArn=answer["TableArn"], Tags=TAGS)
-        (ask,) = (await operator("GET", "asks"))["asks"]
-        await operator("PUT", "tables/Music", **wish(2, Tags=TAGS), ask=ask["id"])
+        await operator.take_up()
+        assert (await operator("GET", "tables/Music"))["mirror"] == create_body(Tags=TAGS)
         assert await pending == b""
         assert body_of(operator.cluster.catalog.tables["Music"])["Tags"] == TAGS
 
         pending = operator.client("DeleteTable", TableName="Music")
-        (ask,) = (await operator("GET", "asks"))["asks"]
+        ask = await operator.take_up()
         assert (ask["operation"], ask["after"]) == ("DeleteTable", None)
-        await operator.delete(ask=ask["id"])
         status = orjson.loads(await pending)["TableDescription"]["TableStatus"]
         assert status == "DELETING"
         assert (await operator.settled())["description"] is None
@@ -155,7 +157,7 @@ def test_a_clients_request_that_no_object_takes_up_is_refused() -> None:
         )
         with pytest.raises(ResourceInUseException, match="taken"):
             await pending
-        assert await operator("GET", "asks") == {"asks": []}
+        assert await operator("GET", "asks") == {"asks": [], "outdated": []}
         assert operator.cluster.catalog.tables == {}
 
     with_operator(story)
@@ -175,14 +177,13 @@ def test_a_table_of_which_no_object_has_spoken_is_found() -> None:
 
 def test_a_step_that_dynamodb_refuses_is_told() -> None:
     async def story(operator: Operator) -> None:
-        await operator("PUT", "tables/Music", **wish(DeletionProtectionEnabled=True))
+        await operator("PUT", "tables/Music", **wish())
         await operator.settled()
-        await operator.delete()
+        await operator("PUT", "tables/Music", **wish(2, ResourcePolicy="{}"))
         await operator.cluster.until(lambda: operator.wanted.progress("Music").refused)
         entry = await operator("GET", "tables/Music")
         assert entry["refused"]["error"] == "ValidationException"
-        assert "protected against deletion" in entry["refused"]["message"]
-        assert entry["object"]["deleting"]
+        assert "Invalid policy document" in entry["refused"]["message"]
 
     with_operator(story)
 

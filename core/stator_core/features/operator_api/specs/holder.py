@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
+from stator_core.json_types import Members
 from stator_core.records import Record
 
 
@@ -23,7 +24,8 @@ class Holder(Record):
     digest: str = ""  # of the object's spec
     table_id: str = ""  # empty until the table has been created
     withheld: Sequence[str] = ()  # see `losses.py`
-    deleted_at: float | None = None  # when the object's deletion asked for the table's
+    deleted_at: float | None = None  # when the table's deletion was asked for
+    is_final: bool = False  # That deletion is no part of a rename, and the object goes with it.
     global_table: str = ""  # UID/GENERATION of the last spec of the table's GlobalTable
     deletes: int = 0  # what may go with the object: 0 nothing, 1 the table, 2 its backups too
 
@@ -32,12 +34,24 @@ class Holder(Record):
         return self.deletes if name == self.name else 0
 
 
+@dataclass(frozen=True, slots=True)
+class TableSpec(Record):
+    """An object's spec. `body` is what `desired_table.parse` takes, or None if it is unknown."""
+
+    uid: str
+    generation: int
+    body: Members | None
+    deleting: bool = False  # The table's deletion has been judged, and is not tried again.
+    edits: list[str] = field(default_factory=list)  # see `edits.py`
+
+
 class Origin(StrEnum):
     """Where a spec comes from, which decides what it may destroy."""
 
     UNKNOWN = "unknown"  # It may be an old copy, and destroys nothing.
-    OUTDATED = "outdated"  # It is an old copy, so it does not make a deletion easier either.
+    OUTDATED = "outdated"  # It is an old copy, so it weakens no safeguard either.
     EDITED = "edited"  # from the recorded spec. Only what is withheld already stays so.
+    MIRRORED = "mirrored"  # The operator has made it from the table, and nobody has touched it.
     CONFIRMED = "confirmed"  # A person has accepted its losses.
 
 
@@ -52,3 +66,4 @@ class Claim:
     table_id: str  # of the table that the operator saw. Only an empty one allows a creation.
     origin: Origin
     deletes: int = 0  # as in `Holder`
+    mirrored: dict[str, str] = field(default_factory=dict)  # digests of what the operator wrote

@@ -8,8 +8,9 @@ clients may set it. An empty policy or empty caps say that there is none.
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.json_types import Members
@@ -77,26 +78,26 @@ def members_of_capacity(part: Table | Index, *, with_warm: bool) -> Members:
     return members
 
 
-def table_change(body: Members, present: Table) -> Members | None:
-    """Return the next change of class or key as members of UpdateTable, or None."""
+def table_changes(body: Members, present: Table) -> Iterator[tuple[str, Any]]:
+    """Yield the changes of class and key, each as a member of UpdateTable with its value."""
     if CLASS in body and body[CLASS] != (present.table_class or STANDARD):
-        return {CLASS: body[CLASS]}
+        yield CLASS, body[CLASS]
     if KEY in body and _key(present.changed(sse=encryption_of(body[KEY]))) != _key(present):
-        return {KEY: body[KEY] or {"Enabled": False}}
-    return None
+        yield KEY, body[KEY] or {"Enabled": False}
 
 
-def capacity_change(wanted: Capacity, billing_mode: str, present: Table | Index) -> Members | None:
-    """Return the next change of caps or warm units, for UpdateTable or an index's update."""
+def capacity_changes(
+    wanted: Capacity, billing_mode: str, present: Table | Index
+) -> Iterator[tuple[str, Members]]:
+    """Yield the changes of caps and warm units, for UpdateTable or an index's update."""
     caps = on_demand_members(present.on_demand_throughput)
     if wanted.caps is not None and wanted.caps != caps:
-        return {CAPS: dict.fromkeys(caps, REMOVE_CAP) | wanted.caps}
+        yield CAPS, dict.fromkeys(caps, REMOVE_CAP) | wanted.caps
     if wanted.warm is not None:
         warm = effective_warm_throughput(billing_mode, present.throughput, present.warm_throughput)
         read, write = map(max, warm, wanted.warm.over(warm))
         if (read, write) != warm:
-            return {WARM: _warm_members(read, write)}
-    return None
+            yield WARM, _warm_members(read, write)
 
 
 def _key(table: Table) -> str | None:

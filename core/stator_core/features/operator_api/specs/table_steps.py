@@ -10,10 +10,10 @@ again, since DynamoDB changes none.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Container, Iterator
+from dataclasses import dataclass, field
 
-from stator_core.features.operator_api.specs import settings
+from stator_core.features.operator_api.specs import parts, settings
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.json_types import Members
 from stator_core.model.policies.normal_form import are_equivalent
@@ -25,10 +25,11 @@ from stator_core.requests.tables.throughput import Units
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A request: its operation by DynamoDB's name, and its body."""
+    """A request: its operation by DynamoDB's name, its body, and the part that it is for."""
 
     operation: str
     body: Members
+    part: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,119 +67,141 @@ def dropped_parts(desired: DesiredTable, present: DesiredTable) -> list[str]:
     ]
 
 
-def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | None:
-    """Return the next request, or why to wait, or None. `contradiction` must have found nothing."""
+def next_step(
+    desired: DesiredTable, present: Table | None, only: Container[str] | None = None
+) -> Step | Waiting | None:
+    """Return the next request, or why to wait, or None. `contradiction` must have found nothing.
+
+    `only` names the parts to change, if not all.
+    """
     if present is None:
         return Step("CreateTable", desired.body)
     if present.shown_status in ("CREATING", "DELETING"):
         return Waiting(f"the table is {present.shown_status}")
-    for at_once in (_policy, _protection, _tags, _time_to_live):
-        step = at_once(desired, present)
-        if step is not None:
-            return step
-    steps: tuple[Callable[[DesiredTable, Table], Step | None], ...] = (
-        _stream,
-        _deleted_index,
-        _billing_mode,
-        _throughput,
-        _index_throughput,
-        _capacity,
-        _created_index,
-        _class_and_key,
+
+    def first(steps: Iterator[Step]) -> Step | None:
+        return next((step for step in steps if only is None or step.part in only), None)
+
+    tags = [key for key in _changed_tags(desired, present) if only is None or _tag(key) in only]
+    if step := first(_at_once(desired, present, tags)):
+        return step
+    if step := first(_taking_time(desired, present)):
+        return _under_way(present) or step
+    return first(_recovery(desired, present)) or _under_way(present)
+
+
+def differences(desired: DesiredTable, present: Table) -> set[str]:
+    """Name the parts that need a step, once the indexes that are being deleted are gone."""
+    staying = tuple(index for index in present.global_indexes if index.status != "DELETING")
+    present = present.changed(global_indexes=staying)
+    steps = (
+        *_at_once(desired, present, []),
+        *_taking_time(desired, present),
+        *_recovery(desired, present),
     )
-    for taking_time in steps:
-        step = taking_time(desired, present)
-        if step is not None:
-            return _under_way(present) or step
-    return _recovery(desired, present) or _under_way(present)
+    return {step.part for step in steps} | set(map(_tag, _changed_tags(desired, present)))
 
 
-# Each of these returns the request that brings the table one step nearer in one respect.
+def _at_once(desired: DesiredTable, present: Table, tags: list[str]) -> Iterator[Step]:
+    yield from _policy(desired, present)
+    yield from _protection(desired, present)
+    yield from _tags(desired, present, tags)
+    yield from _time_to_live(desired, present)
 
 
-def _recovery(desired: DesiredTable, present: Table) -> Step | None:
-    """Return the step for recovery.
+def _taking_time(desired: DesiredTable, present: Table) -> Iterator[Step]:
+    yield from _stream(desired, present)
+    yield from _deleted_indexes(desired, present)
+    if desired.create.billing_mode == present.billing_mode:
+        yield from _throughput(desired, present)
+    else:
+        yield _billing_mode(desired, present)
+    yield from _capacity(desired, present)
+    yield from _created_indexes(desired, present)
+    for member, value in settings.table_changes(desired.body, present):
+        yield _update(present, f"{member}:", {member: value})
 
-    It comes last, since a pool without an archive refuses it for good.
-    """
+
+# Each of these yields the requests that bring the table nearer in one respect.
+
+
+def _recovery(desired: DesiredTable, present: Table) -> Iterator[Step]:
+    """It comes last, since a pool without an archive refuses it for good."""
     wanted = desired.recovery_days
     if wanted in (None, present.recovery_days):
-        return None
+        return
     specification: Members = {"PointInTimeRecoveryEnabled": bool(wanted)}
     if wanted:
         specification["RecoveryPeriodInDays"] = wanted
     body = {"TableName": present.name, "PointInTimeRecoverySpecification": specification}
-    return Step("UpdateContinuousBackups", body)
+    yield Step("UpdateContinuousBackups", body, parts.RECOVERY)
 
 
-def _policy(desired: DesiredTable, present: Table) -> Step | None:
-    """Return the step for the policy.
-
-    It comes first, so that a Deny does not wait for an index to be filled.
-    """
+def _policy(desired: DesiredTable, present: Table) -> Iterator[Step]:
+    """It comes first, so that a Deny does not wait for an index to be filled."""
     wanted = desired.policy
     if wanted is None or are_equivalent(wanted, present.policy_text(None) or ""):
-        return None
-    if not wanted:
-        return Step("DeleteResourcePolicy", {"ResourceArn": present.arn})
-    return Step("PutResourcePolicy", {"ResourceArn": present.arn, "Policy": wanted})
+        return
+    if wanted:
+        yield Step(
+            "PutResourcePolicy", {"ResourceArn": present.arn, "Policy": wanted}, parts.POLICY
+        )
+    else:
+        yield Step("DeleteResourcePolicy", {"ResourceArn": present.arn}, parts.POLICY)
 
 
-def _protection(desired: DesiredTable, present: Table) -> Step | None:
+def _protection(desired: DesiredTable, present: Table) -> Iterator[Step]:
     wanted = desired.create.deletion_protection
-    if wanted == present.deletion_protection:
-        return None
-    return _update(present, {"DeletionProtectionEnabled": wanted})
+    if wanted != present.deletion_protection:
+        yield _update(present, parts.PROTECTION, {"DeletionProtectionEnabled": wanted})
 
 
-def _tags(desired: DesiredTable, present: Table) -> Step | None:
+def _changed_tags(desired: DesiredTable, present: Table) -> list[str]:
     wanted, there = dict(desired.create.tags), dict(present.tags)
-    gone = sorted(set(there) - set(wanted))
-    if gone:  # First, so that there are never too many.
-        return Step("UntagResource", {"ResourceArn": present.arn, "TagKeys": gone})
-    changed = [
-        {"Key": key, "Value": value} for key, value in wanted.items() if there.get(key) != value
-    ]
-    if changed:
-        return Step("TagResource", {"ResourceArn": present.arn, "Tags": changed})
-    return None
+    return [key for key in wanted | there if wanted.get(key) != there.get(key)]
 
 
-def _time_to_live(desired: DesiredTable, present: Table) -> Step | None:
+def _tags(desired: DesiredTable, present: Table, keys: list[str]) -> Iterator[Step]:
+    wanted = dict(desired.create.tags)
+    if gone := sorted(set(keys) - set(wanted)):  # First, so that there are never too many.
+        yield Step("UntagResource", {"ResourceArn": present.arn, "TagKeys": gone}, _tag(gone[0]))
+    elif keys:
+        changed = [{"Key": key, "Value": wanted[key]} for key in keys]
+        yield Step("TagResource", {"ResourceArn": present.arn, "Tags": changed}, _tag(keys[0]))
+
+
+def _time_to_live(desired: DesiredTable, present: Table) -> Iterator[Step]:
     if desired.expires_by == present.expires_by:
-        return None
+        return
     enabled = present.expires_by is None
     name = desired.expires_by if enabled else present.expires_by
     specification = {"AttributeName": name, "Enabled": enabled}
     body = {"TableName": present.name, "TimeToLiveSpecification": specification}
-    return Step("UpdateTimeToLive", body)
+    yield Step("UpdateTimeToLive", body, parts.TIME_TO_LIVE)
 
 
-def _stream(desired: DesiredTable, present: Table) -> Step | None:
+def _stream(desired: DesiredTable, present: Table) -> Iterator[Step]:
     wanted = desired.create.stream
     view = None if wanted is None else wanted.view_type
     if view == present.stream_view or (view is None and present.replication is not None):
-        return None
-    if present.stream_view is not None:
-        return _update(present, {"StreamSpecification": {"StreamEnabled": False}})
-    specification = {"StreamEnabled": True, "StreamViewType": view}
-    return _update(present, {"StreamSpecification": specification})
+        return
+    specification: Members = {"StreamEnabled": False}
+    if present.stream_view is None:
+        specification = {"StreamEnabled": True, "StreamViewType": view}
+    yield _update(present, parts.STREAM, {"StreamSpecification": specification})
 
 
-def _deleted_index(desired: DesiredTable, present: Table) -> Step | None:
+def _deleted_indexes(desired: DesiredTable, present: Table) -> Iterator[Step]:
     wanted = {each.name: each for each in desired.create.global_indexes}
     for index in present.global_indexes:
         definition = wanted.get(index.name)
         if definition is None or _shape(definition) != _shape(index):
-            updates = [{"Delete": {"IndexName": index.name}}]
-            return _update(present, {f"{_kind(index)}IndexUpdates": updates})
-    return None
+            updates = {f"{_kind(index)}IndexUpdates": [{"Delete": {"IndexName": index.name}}]}
+            yield _update(present, f"{parts.INDEX}:{index.name}", updates)
 
 
-def _billing_mode(desired: DesiredTable, present: Table) -> Step | None:
+def _billing_mode(desired: DesiredTable, present: Table) -> Step:
     wanted = desired.create
-    if wanted.billing_mode == present.billing_mode:
-        return None
     changes: Members = {"BillingMode": wanted.billing_mode}
     if wanted.throughput is not None:
         changes["ProvisionedThroughput"] = _units(wanted.throughput)
@@ -189,43 +212,29 @@ def _billing_mode(desired: DesiredTable, present: Table) -> Step | None:
         ]
         if updates:
             changes["GlobalSecondaryIndexUpdates"] = updates
-    return _update(present, changes)
+    return _update(present, parts.MODE, changes)
 
 
-def _throughput(desired: DesiredTable, present: Table) -> Step | None:
+def _throughput(desired: DesiredTable, present: Table) -> Iterator[Step]:
     wanted = desired.create.throughput
-    if wanted is None or wanted == _units_of(present.throughput):
-        return None
-    return _update(present, {"ProvisionedThroughput": _units(wanted)})
-
-
-def _index_throughput(desired: DesiredTable, present: Table) -> Step | None:
+    if wanted is not None and wanted != _units_of(present.throughput):
+        yield _update_capacity(present, "", parts.UNITS, _units(wanted))
     for definition in desired.create.global_indexes:
         index, wanted = present.index(definition.name), definition.throughput
-        if index is None or wanted is None or wanted == _units_of(index.throughput):
-            continue
-        changed = {"IndexName": index.name, "ProvisionedThroughput": _units(wanted)}
-        return _update(present, {"GlobalSecondaryIndexUpdates": [{"Update": changed}]})
-    return None
+        if index is not None and wanted is not None and wanted != _units_of(index.throughput):
+            yield _update_capacity(present, index.name, parts.UNITS, _units(wanted))
 
 
-def _capacity(desired: DesiredTable, present: Table) -> Step | None:
-    mode = present.billing_mode
-    if change := settings.capacity_change(desired.capacity[""], mode, present):
-        return _update(present, change)
-    for index in present.global_secondary_indexes:
-        if change := settings.capacity_change(desired.capacity[index.name], mode, index):
-            updates = [{"Update": {"IndexName": index.name, **change}}]
-            return _update(present, {"GlobalSecondaryIndexUpdates": updates})
-    return None
+def _capacity(desired: DesiredTable, present: Table) -> Iterator[Step]:
+    by_name: dict[str, Table | Index] = {"": present}
+    by_name |= {index.name: index for index in present.global_secondary_indexes}
+    for name, there in by_name.items():
+        wanted = desired.capacity.get(name, settings.Capacity())
+        for member, value in settings.capacity_changes(wanted, present.billing_mode, there):
+            yield _update_capacity(present, name, member, value)
 
 
-def _class_and_key(desired: DesiredTable, present: Table) -> Step | None:
-    change = settings.table_change(desired.body, present)
-    return None if change is None else _update(present, change)
-
-
-def _created_index(desired: DesiredTable, present: Table) -> Step | None:
+def _created_indexes(desired: DesiredTable, present: Table) -> Iterator[Step]:
     for definition in desired.create.global_indexes:
         if present.index(definition.name) is not None:
             continue
@@ -233,12 +242,11 @@ def _created_index(desired: DesiredTable, present: Table) -> Step | None:
         members = next(
             each for each in desired.body[f"{kind}Indexes"] if each["IndexName"] == definition.name
         )
-        attributes = definition_members(definition.defined_attributes)
-        updates = [{"Create": members}]
-        return _update(
-            present, {"AttributeDefinitions": attributes, f"{kind}IndexUpdates": updates}
-        )
-    return None
+        changes = {
+            "AttributeDefinitions": definition_members(definition.defined_attributes),
+            f"{kind}IndexUpdates": [{"Create": members}],
+        }
+        yield _update(present, f"{parts.INDEX}:{definition.name}", changes)
 
 
 def _under_way(present: Table) -> Waiting | None:
@@ -249,8 +257,21 @@ def _under_way(present: Table) -> Waiting | None:
     return None if present.status == "ACTIVE" else Waiting(f"the table is {present.status}")
 
 
-def _update(present: Table, changes: Members) -> Step:
-    return Step("UpdateTable", {"TableName": present.name, **changes})
+def _update(present: Table, part: str, changes: Members) -> Step:
+    return Step("UpdateTable", {"TableName": present.name, **changes}, part)
+
+
+def _update_capacity(present: Table, index_name: str, member: str, value: Members) -> Step:
+    changes: Members = {member: value}
+    if index_name:
+        changes = {
+            "GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": index_name, **changes}}]
+        }
+    return _update(present, f"{member}:{index_name}", changes)
+
+
+def _tag(key: str) -> str:
+    return f"{parts.TAG}:{key}"
 
 
 def _units(units: Units) -> Members:

@@ -24,11 +24,8 @@ class ObjectScaling:
         """Have `listener` called for each table that loses a target."""
         self._target_store.on_released = listener
 
-    def want(self, desired: DesiredTable) -> DesiredTable:
-        """Make the targets of a table that exists. Returns the rest of the table's spec.
-
-        Raises StorageFailed.
-        """
+    def want(self, desired: DesiredTable) -> None:
+        """Make the targets of a table that exists. Raises StorageFailed."""
         target_store, name = self._target_store, desired.name
         target_store.follow(name)
         self._release(name, desired.scaling)
@@ -41,6 +38,10 @@ class ObjectScaling:
                     target_store.keep(key, specs.applied(before, key, table, spec, given))
             except DynamoDBError as error:
                 self._refusals[name] = f"autoScaling of the {key.spoken}: {error.message}"
+
+    def rest_of(self, desired: DesiredTable) -> DesiredTable:
+        """Return the spec of a table that exists, with the units that auto scaling has set."""
+        target_store, name = self._target_store, desired.name
         scaled = {*desired.scaling, *target_store.by_table.get(name, ())}
         if not scaled:
             return desired

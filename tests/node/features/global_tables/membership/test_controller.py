@@ -3,6 +3,7 @@
 import asyncio
 
 from stator_core.clock import milliseconds_of
+from stator_core.errors import ValidationException
 from stator_core.model.replicas.lacking import lack_of
 from stator_core.model.replicas.settings import likeness_of, settings_of
 from stator_node.features.operator_api.change_requests import ChangeRequests
@@ -127,16 +128,28 @@ async def test_an_override_holds_for_one_replica_until_it_is_undone(west, east):
 
 
 @in_regions
-async def test_another_regions_changes_go_through_the_table_object(west, east):
+async def test_another_regions_changes_wait_for_no_operator_but_wake_it(west, east):
     await linked(west, east)
     asks = ChangeRequests(east.node.life)
     east.tables.change_by(asks.operations())
     await west.call("UpdateTimeToLive", **EXPIRES)
-    asks.refuse((await asks.waiting(9))[0].change_request_id, "ValidationException", "no")
+    assert await asks.waiting(9) == ([], [east.table.name])
+    await asyncio.sleep(1)
+    assert (east.table.expires_by, await east.problems()) == ("until", {})
+
+
+@in_regions
+async def test_a_setting_that_cannot_be_applied_is_reported_until_it_can(west, east):
+    def refuse(*_):
+        raise ValidationException("no")
+
+    await linked(west, east)
+    east.tables.change_by({"UpdateTimeToLive": refuse})
+    await west.call("UpdateTimeToLive", **EXPIRES)
     await asyncio.sleep(1)
     assert (east.table.expires_by, await east.problems()) == (None, {"east": "SettingsRefused"})
-    asks.accept((await asks.waiting(9))[0].change_request_id)
-    await asyncio.sleep(1)
+    east.tables.change_by(east.node.life.operations())
+    await asyncio.sleep(7)
     assert (east.table.expires_by, await east.problems()) == ("until", {})
 
 

@@ -1,0 +1,141 @@
+"""Decides which parts of an object's spec change its table, and which only follow the table.
+
+An *edit* is a part that differs from the spec before, and that the operator has not mirrored. It
+ends when the table has its value, or when a client or another Region changes that part. Only edits
+cause steps, so each counts once, however often a spec is sent or read. An edit that may come from
+an older state of things, and would cost data or safety, is *withheld* until a person accepts it.
+Where spec and table differ in any other part, the table is right, and the object mirrors it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from itertools import count
+from typing import Final, NamedTuple
+
+from stator_core.features.operator_api.specs import losses, parts, settings
+from stator_core.features.operator_api.specs.desired_table import DesiredTable, body_of
+from stator_core.features.operator_api.specs.holder import Claim, Holder, Origin, TableSpec
+from stator_core.features.operator_api.specs.table_steps import differences
+from stator_core.json_types import Members
+from stator_core.model.replicas import time_to_live
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.settings import UNITS, Settings, settings_of
+from stator_core.model.tables.table import Table
+
+# These need no edit: only a spec sets a period of recovery, and warm units are a lower bound.
+_STANDING: Final = (parts.RECOVERY, f"{settings.WARM}:")
+
+
+class Judged(NamedTuple):
+    edits: list[str]  # parts
+    withheld: list[str]  # losses
+
+
+def judge(
+    body: Members,
+    desired: DesiredTable,
+    claim: Claim,
+    known: TableSpec | None,
+    holder: Holder,
+    table: Table | None,
+) -> Judged:
+    """Find the edits of a spec that follows `known`. `desired` is its parsed `body`."""
+    if table is None:
+        return Judged(sorted(parts.parts_of(body)), [])
+    if claim.origin is Origin.MIRRORED:
+        return Judged([], [])
+    if known and known.body and holder.table_id in ("", table.table_id):
+        changed = parts.changed_parts(known.body, body, claim.mirrored)
+        waiting = {*known.edits, *map(losses.part_of, holder.withheld)} - claim.mirrored.keys()
+        is_asked = claim.origin is Origin.EDITED or not changed
+    else:
+        changed = {*parts.parts_of(body), *parts.parts_of(body_of(table))}
+        waiting, is_asked = set(), False
+    edits = changed | waiting
+    if claim.origin is Origin.CONFIRMED:
+        return Judged(sorted(edits), [])
+    is_restored = bool(table.replaces or (holder.name and not holder.uid))
+    is_restored = is_restored or losses.EXPIRY in holder.withheld
+    withheld = [
+        loss
+        for loss in losses.losses(desired, table, is_restored=is_restored)
+        if _causes_steps(losses.part_of(loss), edits)
+        and (
+            not is_asked or loss in holder.withheld or _undoes_another_region(loss, desired, table)
+        )
+    ]
+    withheld += _withheld_safeguards(desired, claim, holder, table, changed, edits)
+    return Judged(sorted(edits - set(map(losses.part_of, withheld))), withheld)
+
+
+def to_change(
+    desired: DesiredTable, table: Table, edits: Collection[str], withheld: Collection[str]
+) -> set[str]:
+    """Name the parts in which steps are still to bring the table to its spec."""
+    differing = differences(desired, table) - set(map(losses.part_of, withheld))
+    return {part for part in differing if _causes_steps(part, edits)}
+
+
+def to_mirror(
+    desired: DesiredTable, table: Table, edits: Collection[str], withheld: Collection[str]
+) -> set[str]:
+    """Name the parts in which the object is to follow the table."""
+    differing = differences(desired, table) - set(map(losses.part_of, withheld))
+    return {part for part in differing if not _causes_steps(part, edits)}
+
+
+def final_settings(desired: DesiredTable, part: str) -> Settings:
+    """Return what Regions are to agree on for a part whose change can take two steps.
+
+    A value is None if the setting is to go. For any other part the step itself says all.
+    """
+    kind, _, name = part.partition(":")
+    if part == parts.TIME_TO_LIVE:
+        return {time_to_live.SETTING: desired.expires_by}
+    if kind != parts.INDEX:
+        return {}
+    final = settings_of(desired.create.table(count(), "", 0.0, "", ""))
+    names = (f"{setting}:{name}" for setting in ("index", "vector", *UNITS))
+    return {setting: final.get(setting) for setting in names}
+
+
+def _causes_steps(part: str, edits: Collection[str]) -> bool:
+    return part in edits or part.startswith(_STANDING)
+
+
+def _undoes_another_region(loss: str, desired: DesiredTable, table: Table) -> bool:
+    """Return whether another member has set this part otherwise, since this one joined.
+
+    Clusters get a commit at different times, so the spec may be the older of the two.
+    """
+    if (agreement := Agreement.of(table)) is None:
+        return False
+    others = {member.key for member in agreement.others()}
+    return any(
+        agreement.facts[name][1] in others
+        for name, value in final_settings(desired, losses.part_of(loss)).items()
+        if agreement.version(name) > agreement.me.added
+        and value != agreement.get(name)
+        and name.partition(":")[0] not in UNITS
+    )
+
+
+def _withheld_safeguards(
+    desired: DesiredTable,
+    claim: Claim,
+    holder: Holder,
+    table: Table,
+    changed: set[str],
+    edits: set[str],
+) -> list[str]:
+    """Return what an old copy may not change, until a person edits that very part."""
+    found = [
+        guard for guard in losses.lost_safeguards(desired, table) if losses.part_of(guard) in edits
+    ]
+    if claim.deletes > holder.deletes_with(claim.name):
+        found.append(losses.DELETION)
+    if claim.origin is Origin.EDITED:
+        unedited = (guard for guard in found if losses.part_of(guard) not in changed)
+        return [guard for guard in unedited if guard in holder.withheld]
+    return found if claim.origin is Origin.OUTDATED else []
