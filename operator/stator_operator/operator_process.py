@@ -48,6 +48,7 @@ from stator_operator.migrations.unrecorded_holders import UnrecordedHolders
 from stator_operator.operator_settings import OperatorSettings
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.apply import Writer
+from stator_operator.pools.finalizing import reported_level
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.planning.demand import SAMPLE_SECONDS
@@ -73,9 +74,10 @@ def run(settings: OperatorSettings) -> int:
 
 
 def _watches(
-    access: AccountSync, tables: TableObserver, features: list[Feature]
+    access: AccountSync, tables: TableObserver, features: list[Feature], lease: LeaseHolder
 ) -> tuple[Watch, ...]:
     def of_pool(body: Object) -> Iterable[Key]:
+        lease.reserve_for(reported_level(body))
         access.note_pool(body)
         of_features = (key for it in features for key in it.of_pool(body))
         return *itself("StoragePool")(body), *tables.of_pool(body), *of_features
@@ -147,7 +149,7 @@ class Parts:
             import_module(f"stator_operator.{name}.feature").attach(self.pools, tables.records)
             for name in FEATURES
         ]
-        self.watches = _watches(access, tables, self.features)
+        self.watches = _watches(access, tables, self.features, self.lease)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, outside.monotonic, self.metrics)
         self.health_server = HealthServer(self.freshness, self.metrics)

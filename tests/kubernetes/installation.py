@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 
+from stator_operator.kubernetes.lease import VACANCY
 from support.backups.s3_server import BUCKET, REGION
 from support.blackbox import wait_for
 from testbed.chart import RELEASE, ZONES
@@ -81,6 +82,12 @@ class Installation:
     def remove_rollback_protection(self):
         name = f"{self.namespace}-{RELEASE}-rollback"
         self.kubectl("delete", "validatingadmissionpolicy", name)
+
+    def let_older_operator_in(self):
+        """Delete the Lease once a rollback's operator has been left waiting for it."""
+        self.kubectl("rollout", "status", f"deployment/{OPERATOR}", self.own)
+        wait_for(lambda: VACANCY in self.operator_log() or None, "the old operator waits", 120)
+        self.kubectl("delete", "lease", OPERATOR, self.own)
 
     def remove(self):
         self.kubectl.delete_pools(self.own)

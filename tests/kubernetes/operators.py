@@ -17,6 +17,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
+from released import releases
 from stator_operator.install.access_rules import machine_rules, own_rules, served_rules
 from stator_operator.operator_process import LEASE_LOST
 from stator_operator.operator_settings import LEASE_NAME
@@ -86,8 +87,10 @@ class OperatorProcess:
         name: str = "one",
         all_namespaces: bool = False,
         words: tuple[str, ...] = (),
+        release: str | None = None,
     ) -> None:
         self.kubectl = kubectl
+        self._of_release = releases.environment(release) if release else {}
         self.namespace = namespace
         self.log = folder / f"{name}.log"
         self._kubeconfig = folder / f"{name}.kubeconfig"
@@ -96,7 +99,8 @@ class OperatorProcess:
             *(sys.executable, "-m", "stator_operator", served, f"--own-namespace={namespace}"),
             *(f"--identity={name}", f"--image={image}", "--port=0", "--resync-seconds=5"),
             f"--volume-group={kubectl.volume_group}",
-            *(f"--settled-seconds={SETTLED_SECONDS}", *words),
+            *(() if release else (f"--settled-seconds={SETTLED_SECONDS}",)),
+            *words,
         ]
         objects = account_objects(namespace, all_namespaces=all_namespaces)
         kubectl.apply(*objects, namespace=namespace)
@@ -133,7 +137,7 @@ class OperatorProcess:
         return self._process.pid
 
     def start(self) -> None:
-        environment = {**os.environ, "KUBECONFIG": str(self._kubeconfig)}
+        environment = {**os.environ, **self._of_release, "KUBECONFIG": str(self._kubeconfig)}
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
                 [*ENDS_WITH_US, *self._command],

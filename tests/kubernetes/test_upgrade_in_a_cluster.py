@@ -219,6 +219,7 @@ def test_the_operator_of_0_5_0_cannot_harm_an_upgraded_pool(installed, stator_im
                 installed.helm(*rollback)
             installed.remove_rollback_protection()
             installed.helm(*rollback)
+            installed.let_older_operator_in()
             pool.wait_until("Accepted", "False", "NameTaken")
             pool.change(volume={"storageClassName": "another"}, podsPerZone=2)
             pool.wait_until("Accepted", "False", "NameTaken")

@@ -1,6 +1,7 @@
 {{- if .Values.deletionProtection.enabled }}
-# An older operator would give a finalized pool pods that cannot open its data. Helm updates the
-# operator before it removes this policy, so a rollback fails here, before any pod is replaced.
+# An older operator cannot take the Lease once a pool is finalized, so a rollback would leave the
+# pools without any. This policy says so, and keeps the newer one running. The data does not depend
+# on it: Helm goes on with the other objects, and a second rollback may pass.
 # A pool's level is the first number in the message of its condition Finalized. That condition's
 # status would not do, because it compares the level only with the release that the pool last ran.
 apiVersion: admissionregistration.k8s.io/v1

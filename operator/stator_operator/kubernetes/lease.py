@@ -13,6 +13,11 @@ write of the operator, so one that was frozen does not finish what it was at whe
 A Lease that is older than its holder's last write shows that etcd was restored. The holder then
 ends too, because its watches and all that it remembers are of a history that no longer exists.
 
+The Lease also keeps older operators away from newer data, because no rollback replaces it. It is
+annotated with the highest format level that a pool has had, and an operator that does not support
+that level never takes it. Those up to 0.5.0 read no annotation. They honour a holder and its
+duration, though, so an annotated Lease always names a holder, and claims to last for decades.
+
 Kubernetes: "Leases".
 """
 
@@ -26,6 +31,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from stator_core.format_level import NEWEST, OLDEST
 from stator_core.times import time_text
 from stator_operator.clock import elapsed
 from stator_operator.kubernetes.api import KubernetesApi
@@ -38,6 +44,10 @@ logger = logging.getLogger(__name__)
 LEASE_SECONDS = 11
 RENEW_SECONDS_MAX = 9.0
 ROUND_SECONDS = 1.0
+LEVEL_ANNOTATION = "stator.dev/format-level"
+DECADES_SECONDS = 2**31 - 1  # the most that the field holds
+# An older operator logs "operator HOLDER is at work: waiting".
+VACANCY = "of a newer release (its pools cannot be rolled back: run helm upgrade again)"
 
 
 class LeaseLost(Exception):
@@ -52,16 +62,38 @@ class Seen:
     since: float
 
 
+def level_of(lease: Object | None) -> int:
+    """Return the format level that an operator must support to take the Lease, or 0."""
+    text = (lease or {}).get("metadata", {}).get("annotations", {}).get(LEVEL_ANNOTATION, "")
+    return int(text) if text.isdecimal() else 0
+
+
+def reserved(lease: Object, level: int) -> Object:
+    """Return the Lease, kept from operators that lack this format level or the one that it has."""
+    level = max(level, level_of(lease))
+    if level < OLDEST:
+        return lease
+    body = copy.deepcopy(lease)
+    body["metadata"].setdefault("annotations", {})[LEVEL_ANNOTATION] = str(level)
+    body["spec"]["holderIdentity"] = body["spec"]["holderIdentity"] or VACANCY
+    body["spec"]["leaseDurationSeconds"] = DECADES_SECONDS
+    return body
+
+
 def awaited_holder(lease: Object | None, identity: str, seen: Seen | None, now: float) -> str:
     """Return the holder that must be waited for, or "" if the Lease is free or its holder silent.
 
     `seen` is what was known before of this very version of the Lease.
     """
+    if level_of(lease) > NEWEST:
+        return VACANCY
     spec = (lease or {}).get("spec", {})
     holder: str = spec.get("holderIdentity") or ""
     seconds = spec.get("leaseDurationSeconds") or LEASE_SECONDS
+    if seconds == DECADES_SECONDS:
+        seconds = LEASE_SECONDS
     is_silent = seen is not None and now - seen.since >= seconds
-    return "" if holder == identity or is_silent else holder
+    return "" if holder in (identity, VACANCY) or is_silent else holder
 
 
 def seen_now(lease: Object | None, before: Seen | None, now: float) -> Seen | None:
@@ -105,6 +137,7 @@ class LeaseHolder:
         self._now = clock
         self._held: Object | None = None
         self._renewed = 0.0
+        self._level = 0
 
     @property
     def is_held(self) -> bool:
@@ -116,6 +149,10 @@ class LeaseHolder:
         That is false in an operator that was frozen.
         """
         return self._held is not None and self._now() - self._renewed < RENEW_SECONDS_MAX
+
+    def reserve_for(self, level: int) -> None:
+        """Note a pool's format level. The next write of the Lease keeps older operators out."""
+        self._level = max(self._level, level)
 
     async def acquire(self) -> None:
         """Wait until the Lease is held, however long that takes."""
@@ -166,7 +203,7 @@ class LeaseHolder:
             body = await self._api.get("Lease", self._namespace, self._name)
             if body is not None and body["spec"].get("holderIdentity") == self._identity:
                 body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
-                await self._api.replace(body)
+                await self._api.replace(reserved(body, self._level))
         except ApiError as error:
             logger.info("the Lease was not given up, and will run out: %s", error)
 
@@ -176,7 +213,7 @@ class LeaseHolder:
         time = time_text(self._wall(), "microseconds")
         body = taken(lease, self._namespace, self._name, self._identity, time)
         write = self._api.create if lease is None else self._api.replace
-        self._held = await write(body)
+        self._held = await write(reserved(body, self._level))
         self._renewed = asked
 
     async def _read_again(self) -> None:

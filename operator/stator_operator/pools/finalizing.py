@@ -4,14 +4,16 @@ The field is a number and not a switch, so that one that stays in a chart's valu
 the next upgrade too. The supervisor refuses to raise the level while an old process runs.
 
 Invariant: the first number in the condition's message is the highest level that the data may have.
-The chart's `rollback-protection.yaml` reads it there.
+`reported_level` reads it there for the Lease, and so does the chart's `rollback-protection.yaml`.
 """
 
 from __future__ import annotations
 
+import re
 from urllib.parse import urlencode
 
 from stator_operator.kubernetes.conditions import Condition, condition_of
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import PoolObservation
 from stator_operator.pools.planning.actions import Plan, Reason
@@ -63,6 +65,12 @@ def level_condition(level: int, newest: int) -> Condition:
     return Condition(FINALIZED, False, "RollbackPossible", text)
 
 
+def reported_level(body: Object) -> int:
+    """Return the highest format level that a pool's data may have by its status, or 0."""
+    number = re.search("[0-9]+", condition_of(body, FINALIZED).get("message", ""))
+    return int(number[0]) if number else 0
+
+
 def _path(pool: Pool) -> str:
     if pool.audit is None:
         return "/v1/format-level"
@@ -73,7 +81,7 @@ def _path(pool: Pool) -> str:
 def _as_last_reported(found: PoolObservation) -> tuple[Condition, ...]:
     """Return the condition as it was last reported.
 
-    The chart's guard against a rollback reads it, even of a pool that is down.
+    The guards against a rollback read it, even of a pool that is down.
     """
     if not (last := condition_of(found.body, FINALIZED)):
         return ()

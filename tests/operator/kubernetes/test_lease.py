@@ -12,14 +12,18 @@ import pytest
 
 from fake_api import Asked, FakeApi, refusal
 from model.objects import rewind, snapshot
+from stator_core.format_level import NEWEST, OLDEST
 from stator_operator.kubernetes.lease import (
     LEASE_SECONDS,
     RENEW_SECONDS_MAX,
     ROUND_SECONDS,
+    VACANCY,
     LeaseHolder,
     LeaseLost,
     Seen,
     awaited_holder,
+    level_of,
+    reserved,
     seen_now,
     taken,
 )
@@ -145,6 +149,32 @@ def test_a_lease_that_is_given_up_is_taken_at_once() -> None:
         assert held_by(server) != "first"
         await waiting
         assert held_by(server) == "second"
+
+    play(scene)
+
+
+def test_a_lease_is_reserved_for_a_level_that_never_falls() -> None:
+    assert reserved(a_lease(""), OLDEST - 1) == a_lease("")
+    assert level_of(reserved(reserved(a_lease("a"), NEWEST + 1), NEWEST)) == NEWEST + 1
+
+
+@pytest.mark.parametrize("held", ["", "a", "b"])
+def test_an_operator_that_lacks_the_level_never_takes_the_lease(held: str) -> None:
+    found = reserved(a_lease(held), NEWEST + 1)
+
+    assert awaited_holder(found, "a", Seen("7", 0.0), 1e12) == VACANCY
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_a_reserved_lease_is_handed_over_as_fast_and_stays_reserved(is_killed: bool) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
+        first.reserve_for(NEWEST)
+        await first.acquire()
+        if not is_killed:
+            await first.release()
+        await asyncio.wait_for(second.acquire(), LEASE_SECONDS * is_killed + ROUND_SECONDS)
+        await second.release()
+        assert (held_by(server), level_of(*server.of("Lease"))) == (VACANCY, NEWEST)
 
     play(scene)
 
