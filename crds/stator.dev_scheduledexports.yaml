@@ -86,12 +86,30 @@ spec:
                 description: 'When, in cron''s five fields: `0 3 * * *` is every day at three.'
                 minLength: 1
                 maxLength: 256
+                x-kubernetes-validations:
+                - rule: self.matches(r'^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$')
+                  message: 'give five fields: minute, hour, day of month, month and day of week, such
+                    as 0 3 * * *'
+                - rule: '!self.matches(r''^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$'') || self.matches(r''(?i)^[\s\pZ]*([^\s\pZ]+[\s\pZ]+){0}((\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?(,(\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?)*)([\s\pZ]|$)'')'
+                  message: the minute is 0 to 59, or *, a list, a range or a step
+                - rule: '!self.matches(r''^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$'') || self.matches(r''(?i)^[\s\pZ]*([^\s\pZ]+[\s\pZ]+){1}((\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?(,(\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|$)'')'
+                  message: the hour is 0 to 23, or *, a list, a range or a step
+                - rule: '!self.matches(r''^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$'') || self.matches(r''(?i)^[\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}((\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?|LW?)(/0*[1-9]\d*)?(,(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?|LW?)(/0*[1-9]\d*)?)*)([\s\pZ]|$)'')'
+                  message: the day of month is 1 to 31, L or LW, or *, a list, a range or a step
+                - rule: '!self.matches(r''^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$'') || self.matches(r''(?i)^[\s\pZ]*([^\s\pZ]+[\s\pZ]+){3}((\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?(,(\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?)*)([\s\pZ]|$)'')'
+                  message: the month is 1 to 12 or JAN to DEC, or *, a list, a range or a step
+                - rule: '!self.matches(r''^[\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){4}[\s\pZ]*$'') || self.matches(r''(?i)^[\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}((\*|(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?|0*[0-7]L|(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)#0*[1-5])(/0*[1-9]\d*)?(,(\*|(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?|0*[0-7]L|(0*[0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)#0*[1-5])(/0*[1-9]\d*)?)*)([\s\pZ]|$)'')'
+                  message: the day of week is 0 to 7, SUN to SAT, 5L or 5#2, or *, a list, a range or
+                    a step
               timeZone:
                 type: string
                 description: The schedule's time zone, such as Europe/Berlin.
                 minLength: 1
                 maxLength: 64
                 default: UTC
+                x-kubernetes-validations:
+                - rule: self.matches(r'^[A-Za-z][-+_/A-Za-z0-9]*$')
+                  message: name a time zone such as Europe/Berlin or UTC
               suspend:
                 type: boolean
                 description: Whether no further run begins for now.

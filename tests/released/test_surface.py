@@ -9,6 +9,8 @@ import pytest
 from released import surface
 from released.narrowings import narrowings
 from released.releases import HERE, LATEST
+from stator_operator.resources import backup_resources, schedule_schema, table_resource
+from stator_operator.resources.policy_schema import RESOURCE_POLICY_CHECKS
 from stator_operator.resources.pool_schema.gateway import EXPOSED_NEEDS_TLS
 from stator_operator.resources.pool_schema.services import SCHEME_NEEDS_CLASS
 
@@ -22,6 +24,31 @@ ACCEPTED = {
         ("gateway.service", SCHEME_NEEDS_CLASS),
         ("region.service", SCHEME_NEEDS_CLASS),
     )
+}
+NEVER_WORKED = "the pool refused it later; kubernetes/without_nodes/test_verdicts.py shows that"
+SCALED = [
+    f"Table.spec{part}.autoScaling.{direction}.schedules[]"
+    for part in ("", ".globalSecondaryIndexes[]")
+    for direction in ("read", "write")
+]
+SCHEDULED = ["ScheduledBackup.spec", "ScheduledExport.spec", "Rehearsal.spec"]
+EARLIER_REFUSALS = {
+    **{f"{spec}.schedule": schedule_schema.SCALING_RULES for spec in SCALED},
+    **{f"{spec}.schedule": schedule_schema.CRON_RULES for spec in SCHEDULED},
+    **{f"{spec}.timeZone": [schedule_schema.TIME_ZONE_RULE] for spec in (*SCALED, *SCHEDULED)},
+    "Table.spec.tags[].key": table_resource.TAG_KEY_RULES,
+    "Table.spec.tags[].value": [table_resource.TAG_TEXT_RULE],
+    "Restore.spec.source.backupArn": [backup_resources.BACKUP_ARN_RULE],
+    "Restore.spec.overrides": backup_resources.OVERRIDE_RULES,
+}
+ACCEPTED |= {
+    f"{RESOURCE} {member}: rules {rule.expression}": NEVER_WORKED
+    for member, rules in EARLIER_REFUSALS.items()
+    for rule in rules
+}
+ACCEPTED |= {
+    f"{RESOURCE} Table.spec.resourcePolicy: allOf {check}": NEVER_WORKED
+    for check in RESOURCE_POLICY_CHECKS["allOf"]
 }
 ACCEPTED["python stator_node.client.RetryPolicy.__init__: default"] = (
     "a call is tried until its timeout, since five attempts do not outlast an election"

@@ -96,6 +96,9 @@ spec:
                     description: A backup in the pool's store, of any cluster.
                     minLength: 1
                     maxLength: 1024
+                    x-kubernetes-validations:
+                    - rule: self.matches(r'^arn:[^:]*:[^:]*:([^:]*):([^:]*):table/([a-zA-Z0-9_.-]{3,255})/backup/.+$')
+                      message: give a backup's whole ARN, as `kubectl stator backups` shows it
                   tableName:
                     type: string
                     description: A table with point-in-time recovery, of any cluster.
@@ -168,13 +171,11 @@ spec:
                         format: int64
                         description: Read units per second.
                         minimum: 1
-                        maximum: 1000000000000
                       maxWriteRequestUnits:
                         type: integer
                         format: int64
                         description: Write units per second.
                         minimum: 1
-                        maximum: 1000000000000
                   localSecondaryIndexes:
                     type: array
                     description: 'Those of the source''s local indexes that are restored. An empty list:
@@ -373,13 +374,11 @@ spec:
                               format: int64
                               description: Read units per second.
                               minimum: 1
-                              maximum: 1000000000000
                             maxWriteRequestUnits:
                               type: integer
                               format: int64
                               description: Write units per second.
                               minimum: 1
-                              maximum: 1000000000000
                       required:
                       - indexName
                       - keySchema
@@ -509,6 +508,37 @@ spec:
                         != other.vectorAttribute.attributeName))
                       message: vector indexes of one vectorAttribute have the same dimensions
                 x-kubernetes-validations:
+                - rule: '!has(self.localSecondaryIndexes) || !has(self.globalSecondaryIndexes) || !self.localSecondaryIndexes.exists(one,
+                    self.globalSecondaryIndexes.exists(other, other.indexName == one.indexName))'
+                  message: no two indexes have one name
+                  fieldPath: .globalSecondaryIndexes
+                - rule: '(has(self.localSecondaryIndexes) ? self.localSecondaryIndexes.map(index, (has(index.projection.nonKeyAttributes)
+                    ? size(index.projection.nonKeyAttributes) : 0)).sum() : 0) + (has(self.globalSecondaryIndexes)
+                    ? self.globalSecondaryIndexes.map(index, (has(index.projection.nonKeyAttributes) ?
+                    size(index.projection.nonKeyAttributes) : 0)).sum() : 0) + (has(self.vectorIndexes)
+                    ? self.vectorIndexes.map(index, 1 + (has(index.searchSchema) ? index.searchSchema.filter(one,
+                    one.searchSchemaElementType != ''HASH'').size() : 0) + (has(index.projection.nonKeyAttributes)
+                    ? size(index.projection.nonKeyAttributes) : 0)).sum() : 0) <= 100'
+                  message: all indexes together have at most 100 nonKeyAttributes; a vector and each INLINE_FILTER
+                    count as one
+                - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, (!has(self.localSecondaryIndexes)
+                    || self.localSecondaryIndexes.all(index, index.indexName != vector.indexName)) &&
+                    (!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, index.indexName
+                    != vector.indexName))))
+                  message: a vector index has a name that no other index has
+                  fieldPath: .vectorIndexes
+                - rule: (self.?billingMode.orValue('') != 'PROVISIONED' && !has(self.provisionedThroughput)
+                    && (!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, !has(index.provisionedThroughput))))
+                    || (self.?billingMode.orValue('') != 'PAY_PER_REQUEST' && size(self.?vectorIndexes.orValue([]))
+                    == 0 && (!has(self.onDemandThroughput) || !(has(self.onDemandThroughput.maxReadRequestUnits)
+                    || has(self.onDemandThroughput.maxWriteRequestUnits))) && (!has(self.globalSecondaryIndexes)
+                    || self.globalSecondaryIndexes.all(index, !has(index.onDemandThroughput) || !(has(index.onDemandThroughput.maxReadRequestUnits)
+                    || has(index.onDemandThroughput.maxWriteRequestUnits)))))
+                  message: give either PROVISIONED and provisionedThroughput, or PAY_PER_REQUEST with
+                    its onDemandThroughput and vectorIndexes
+                - rule: self.?billingMode.orValue('') != 'PROVISIONED' || (has(self.provisionedThroughput)
+                    && (!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, has(index.provisionedThroughput))))
+                  message: with PROVISIONED, give the table and each global index a provisionedThroughput
                 - rule: self == oldSelf
                   message: overrides cannot be changed
               cancel:

@@ -3300,12 +3300,36 @@ spec:
                                     description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
                                       or at(2030-01-31T08:00:00).
                                     maxLength: 256
-                                    pattern: ^(cron|rate|at)\(.+\)$
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^(at\(\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-4])(:[0-5]\d){2}\)|rate\(0*[1-9]\d{0,8}\s?(minute|hour|day)s?\)|cron\([\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){5}[\s\pZ]*\))$')
+                                      message: write cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5
+                                        minutes) with minutes, hours or days, or at(2030-01-31T08:00:00)
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){0}((\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?(,(\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the minute is 0 to 59, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){1}((\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?(,(\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the hour is 0 to 23, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?|LW?|0*([1-9]|[12]\d|3[01])W|(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?(,(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the day of month is ?, 1 to 31, L, LW or 15W, or *, a list,
+                                        a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){3}((\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?(,(\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the month is 1 to 12 or JAN to DEC, or *, a list, a range
+                                        or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?|L|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(L|#[1-5])|(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?(,(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the day of week is ?, 1 to 7, SUN to SAT, L, 6L or 6#2,
+                                        or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){5}((\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?(,(\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the year is 1970 to 2199, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?)([\s\pZ]|\)$)'')
+                                        != self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?)([\s\pZ]|\)$)'')'
+                                      message: write ? for exactly one of day of month and day of week
                                   timeZone:
                                     type: string
                                     description: Of cron and at, such as Europe/Berlin. Without it, UTC.
                                     minLength: 1
                                     maxLength: 64
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[A-Za-z][-+_/A-Za-z0-9]*$')
+                                      message: name a time zone such as Europe/Berlin or UTC
                                   minCapacity:
                                     type: integer
                                     format: int64
@@ -3401,12 +3425,36 @@ spec:
                                     description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
                                       or at(2030-01-31T08:00:00).
                                     maxLength: 256
-                                    pattern: ^(cron|rate|at)\(.+\)$
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^(at\(\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-4])(:[0-5]\d){2}\)|rate\(0*[1-9]\d{0,8}\s?(minute|hour|day)s?\)|cron\([\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){5}[\s\pZ]*\))$')
+                                      message: write cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5
+                                        minutes) with minutes, hours or days, or at(2030-01-31T08:00:00)
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){0}((\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?(,(\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the minute is 0 to 59, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){1}((\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?(,(\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the hour is 0 to 23, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?|LW?|0*([1-9]|[12]\d|3[01])W|(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?(,(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the day of month is ?, 1 to 31, L, LW or 15W, or *, a list,
+                                        a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){3}((\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?(,(\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the month is 1 to 12 or JAN to DEC, or *, a list, a range
+                                        or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?|L|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(L|#[1-5])|(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?(,(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the day of week is ?, 1 to 7, SUN to SAT, L, 6L or 6#2,
+                                        or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){5}((\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?(,(\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                      message: the year is 1970 to 2199, or *, a list, a range or a step
+                                    - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?)([\s\pZ]|\)$)'')
+                                        != self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?)([\s\pZ]|\)$)'')'
+                                      message: write ? for exactly one of day of month and day of week
                                   timeZone:
                                     type: string
                                     description: Of cron and at, such as Europe/Berlin. Without it, UTC.
                                     minLength: 1
                                     maxLength: 64
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[A-Za-z][-+_/A-Za-z0-9]*$')
+                                      message: name a time zone such as Europe/Berlin or UTC
                                   minCapacity:
                                     type: integer
                                     format: int64
@@ -3455,13 +3503,11 @@ spec:
                           format: int64
                           description: Read units per second.
                           minimum: 1
-                          maximum: 1000000000000
                         maxWriteRequestUnits:
                           type: integer
                           format: int64
                           description: Write units per second.
                           minimum: 1
-                          maximum: 1000000000000
                     warmThroughput:
                       type: object
                       description: The units that it is ready for, at least. They never go down.
@@ -3471,13 +3517,11 @@ spec:
                           format: int64
                           description: Read units per second.
                           minimum: 1
-                          maximum: 1000000000000
                         writeUnitsPerSecond:
                           type: integer
                           format: int64
                           description: Write units per second.
                           minimum: 1
-                          maximum: 1000000000000
                   required:
                   - indexName
                   - keySchema
@@ -3601,7 +3645,6 @@ spec:
                     message: 'a vector index cannot be changed: give it up first'
                 maxItems: 5
                 x-kubernetes-list-type: map
-                minItems: 1
                 x-kubernetes-list-map-keys:
                 - indexName
                 x-kubernetes-validations:
@@ -3697,12 +3740,36 @@ spec:
                               description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
                                 or at(2030-01-31T08:00:00).
                               maxLength: 256
-                              pattern: ^(cron|rate|at)\(.+\)$
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^(at\(\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-4])(:[0-5]\d){2}\)|rate\(0*[1-9]\d{0,8}\s?(minute|hour|day)s?\)|cron\([\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){5}[\s\pZ]*\))$')
+                                message: write cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                  with minutes, hours or days, or at(2030-01-31T08:00:00)
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){0}((\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?(,(\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the minute is 0 to 59, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){1}((\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?(,(\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the hour is 0 to 23, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?|LW?|0*([1-9]|[12]\d|3[01])W|(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?(,(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the day of month is ?, 1 to 31, L, LW or 15W, or *, a list, a
+                                  range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){3}((\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?(,(\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the month is 1 to 12 or JAN to DEC, or *, a list, a range or
+                                  a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?|L|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(L|#[1-5])|(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?(,(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the day of week is ?, 1 to 7, SUN to SAT, L, 6L or 6#2, or *,
+                                  a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){5}((\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?(,(\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the year is 1970 to 2199, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?)([\s\pZ]|\)$)'')
+                                  != self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?)([\s\pZ]|\)$)'')'
+                                message: write ? for exactly one of day of month and day of week
                             timeZone:
                               type: string
                               description: Of cron and at, such as Europe/Berlin. Without it, UTC.
                               minLength: 1
                               maxLength: 64
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][-+_/A-Za-z0-9]*$')
+                                message: name a time zone such as Europe/Berlin or UTC
                             minCapacity:
                               type: integer
                               format: int64
@@ -3797,12 +3864,36 @@ spec:
                               description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
                                 or at(2030-01-31T08:00:00).
                               maxLength: 256
-                              pattern: ^(cron|rate|at)\(.+\)$
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^(at\(\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-4])(:[0-5]\d){2}\)|rate\(0*[1-9]\d{0,8}\s?(minute|hour|day)s?\)|cron\([\s\pZ]*[^\s\pZ]+([\s\pZ]+[^\s\pZ]+){5}[\s\pZ]*\))$')
+                                message: write cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                  with minutes, hours or days, or at(2030-01-31T08:00:00)
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){0}((\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?(,(\*|0*[1-5]?\d(-0*[1-5]?\d)?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the minute is 0 to 59, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){1}((\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?(,(\*|0*(1?\d|2[0-3])(-0*(1?\d|2[0-3]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the hour is 0 to 23, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?|LW?|0*([1-9]|[12]\d|3[01])W|(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?(,(\*|0*([1-9]|[12]\d|3[01])(-0*([1-9]|[12]\d|3[01]))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the day of month is ?, 1 to 31, L, LW or 15W, or *, a list, a
+                                  range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){3}((\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?(,(\*|(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0*([1-9]|1[0-2])|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the month is 1 to 12 or JAN to DEC, or *, a list, a range or
+                                  a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?|L|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(L|#[1-5])|(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?(,(\*|(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-(0*[1-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the day of week is ?, 1 to 7, SUN to SAT, L, 6L or 6#2, or *,
+                                  a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){5}((\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?(,(\*|(19[7-9]\d|2[01]\d\d)(-(19[7-9]\d|2[01]\d\d))?)(/0*[1-9]\d*)?)*)([\s\pZ]|\)$)'')'
+                                message: the year is 1970 to 2199, or *, a list, a range or a step
+                              - rule: '!self.startsWith(''cron('') || self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){2}(\?)([\s\pZ]|\)$)'')
+                                  != self.matches(r''(?i)^cron\([\s\pZ]*([^\s\pZ]+[\s\pZ]+){4}(\?)([\s\pZ]|\)$)'')'
+                                message: write ? for exactly one of day of month and day of week
                             timeZone:
                               type: string
                               description: Of cron and at, such as Europe/Berlin. Without it, UTC.
                               minLength: 1
                               maxLength: 64
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][-+_/A-Za-z0-9]*$')
+                                message: name a time zone such as Europe/Berlin or UTC
                             minCapacity:
                               type: integer
                               format: int64
@@ -3850,13 +3941,11 @@ spec:
                     format: int64
                     description: Read units per second.
                     minimum: 1
-                    maximum: 1000000000000
                   maxWriteRequestUnits:
                     type: integer
                     format: int64
                     description: Write units per second.
                     minimum: 1
-                    maximum: 1000000000000
               warmThroughput:
                 type: object
                 description: The units that it is ready for, at least. They never go down.
@@ -3866,13 +3955,11 @@ spec:
                     format: int64
                     description: Read units per second.
                     minimum: 1
-                    maximum: 1000000000000
                   writeUnitsPerSecond:
                     type: integer
                     format: int64
                     description: Write units per second.
                     minimum: 1
-                    maximum: 1000000000000
               tableClass:
                 type: string
                 description: The class, which decides its prices. Without it, what is set stays.
@@ -3908,6 +3995,80 @@ spec:
                 description: The table's own policy, as YAML or as JSON text. An empty one removes it.
                   Without it, what is set stays.
                 x-kubernetes-preserve-unknown-fields: true
+                properties:
+                  Version:
+                    type: string
+                    description: Its language.
+                    enum:
+                    - '2012-10-17'
+                    - '2008-10-17'
+                  Statement:
+                    description: A statement, or a list of them.
+                    x-kubernetes-preserve-unknown-fields: true
+                    properties:
+                      Effect:
+                        type: string
+                        description: Allow or Deny.
+                        maxLength: 5
+                        pattern: (?i)^(Allow|Deny)$
+                    required:
+                    - Effect
+                    allOf:
+                    - anyOf:
+                      - required:
+                        - Principal
+                      - required:
+                        - NotPrincipal
+                    - anyOf:
+                      - required:
+                        - Action
+                      - required:
+                        - NotAction
+                    - anyOf:
+                      - required:
+                        - Resource
+                      - required:
+                        - NotResource
+                    items:
+                      type: object
+                      description: A statement.
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        Effect:
+                          type: string
+                          description: Allow or Deny.
+                          maxLength: 5
+                          pattern: (?i)^(Allow|Deny)$
+                      required:
+                      - Effect
+                      allOf:
+                      - anyOf:
+                        - required:
+                          - Principal
+                        - required:
+                          - NotPrincipal
+                      - anyOf:
+                        - required:
+                          - Action
+                        - required:
+                          - NotAction
+                      - anyOf:
+                        - required:
+                          - Resource
+                        - required:
+                          - NotResource
+                    minItems: 1
+                allOf:
+                - pattern: (?s)^\s*(\{.*\}\s*)?$
+                - anyOf:
+                  - maxLength: 20480
+                  - pattern: ^\{"Version":"
+                - anyOf:
+                  - required:
+                    - Statement
+                  - required:
+                    - Effect
+                  - maxProperties: 0
               streamSpecification:
                 type: object
                 description: The stream of changes.
@@ -3980,12 +4141,17 @@ spec:
                       minLength: 1
                       maxLength: 128
                       x-kubernetes-validations:
-                      - rule: '!self.startsWith(''aws:'')'
+                      - rule: self.matches(r'^([^\pM\pP\pS\p{Cc}\p{Cf}\p{Co}]|[_.:/=+@-])*$')
+                        message: 'a tag has only letters, digits, spaces and _ . : / = + @ -'
+                      - rule: '!self.lowerAscii().startsWith(''aws:'')'
                         message: 'keys that begin with aws: are AWS''s own'
                     value:
                       type: string
                       description: Its value.
                       maxLength: 256
+                      x-kubernetes-validations:
+                      - rule: self.matches(r'^([^\pM\pP\pS\p{Cc}\p{Cf}\p{Co}]|[_.:/=+@-])*$')
+                        message: 'a tag has only letters, digits, spaces and _ . : / = + @ -'
                   required:
                   - key
                   - value
@@ -4061,6 +4227,11 @@ spec:
                 0)).sum() : 0) <= 100'
               message: all indexes together have at most 100 nonKeyAttributes; a vector and each INLINE_FILTER
                 count as one
+            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, (!has(self.localSecondaryIndexes)
+                || self.localSecondaryIndexes.all(index, index.indexName != vector.indexName)) && (!has(self.globalSecondaryIndexes)
+                || self.globalSecondaryIndexes.all(index, index.indexName != vector.indexName))))
+              message: a vector index has a name that no other index has
+              fieldPath: .vectorIndexes
             - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, self.billingMode == 'PAY_PER_REQUEST'))
               message: a table with vector indexes is PAY_PER_REQUEST
               fieldPath: .vectorIndexes
@@ -4068,11 +4239,6 @@ spec:
                 || vector.searchSchema.all(key, key.attributeName in self.attributeDefinitions.map(one,
                 one.attributeName))))
               message: every attribute of a searchSchema is defined in attributeDefinitions
-              fieldPath: .vectorIndexes
-            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, (!has(self.localSecondaryIndexes)
-                || self.localSecondaryIndexes.all(index, index.indexName != vector.indexName)) && (!has(self.globalSecondaryIndexes)
-                || self.globalSecondaryIndexes.all(index, index.indexName != vector.indexName))))
-              message: a vector index has a name that no other index has
               fieldPath: .vectorIndexes
             - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, self.keySchema.all(key,
                 key.attributeName != vector.vectorAttribute.attributeName) && (!has(self.localSecondaryIndexes)

@@ -6,14 +6,18 @@ from dataclasses import replace
 
 from stator_core.features.backups.requests.restore_all import OWNER_PATTERN
 from stator_core.features.backups.transfers.export_table import PREFIX_BYTES_MAX
+from stator_core.model.tables.arn import DATED_TABLE_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.index_schema import (
     LOCAL_INDEXES,
     PROVISIONED_THROUGHPUT,
+    RULES_BETWEEN_INDEXES,
     VECTOR_INDEXES,
     global_indexes,
+    of_each,
     table_name,
 )
+from stator_operator.resources.schedule_schema import CRON_RULES, TIME_ZONE_RULE
 from stator_operator.resources.schema import (
     POOL_REFERENCE_CHARACTERS_MAX,
     Boolean,
@@ -22,13 +26,14 @@ from stator_operator.resources.schema import (
     Rule,
     Structure,
     Text,
+    matches,
     object_name,
     pool_reference,
     status_schema,
     stays_or_stays_away,
     unchangeable,
 )
-from stator_operator.resources.table_settings_schema import ON_DEMAND_THROUGHPUT
+from stator_operator.resources.table_settings_schema import ON_DEMAND_THROUGHPUT, has_no_caps
 
 HISTORY_MAX = 1_000
 ARN_CHARACTERS_MAX = 1_024
@@ -45,8 +50,16 @@ def _status(fields: dict[str, Field]) -> Structure:
 TABLE_NAME = table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
 _SCHEDULE: dict[str, Field] = {
     "tableName": TABLE_NAME,
-    "schedule": Text("When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1),
-    "timeZone": Text("The schedule's time zone, such as Europe/Berlin.", 64, 1, default="UTC"),
+    "schedule": Text(
+        "When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1, rules=CRON_RULES
+    ),
+    "timeZone": Text(
+        "The schedule's time zone, such as Europe/Berlin.",
+        64,
+        1,
+        default="UTC",
+        rules=(TIME_ZONE_RULE,),
+    ),
     "suspend": Boolean("Whether no further run begins for now.", False),
     "immediate": Boolean("Whether the first run begins at once.", False),
 }
@@ -190,11 +203,20 @@ SCHEDULED_EXPORT = Resource(
     selectable=(".spec.tableName",),
 )
 
+BACKUP_ARN_RULE = Rule(
+    matches(f"^{DATED_TABLE_PATTERN}/backup/.+$"),
+    "give a backup's whole ARN, as `kubectl stator backups` shows it",
+)
 _SOURCE = Structure(
     "What is restored.",
     {
         "backup": object_name("A Backup of this namespace."),
-        "backupArn": Text("A backup in the pool's store, of any cluster.", ARN_CHARACTERS_MAX, 1),
+        "backupArn": Text(
+            "A backup in the pool's store, of any cluster.",
+            ARN_CHARACTERS_MAX,
+            1,
+            rules=(BACKUP_ARN_RULE,),
+        ),
         "tableName": table_name("A table with point-in-time recovery, of any cluster."),
         "time": _time("The moment of that table. Without it, the latest."),
         "tableId": Text("Its TableId, where the store has several tables of that name.", 64, 1),
@@ -213,7 +235,31 @@ _SOURCE = Structure(
 
 _CAPS = replace(ON_DEMAND_THROUGHPUT, description="Caps in place of the source's.")
 _KEPT = "Those of the source's {} indexes that are restored. An empty list: none."
-# The dry run tells whether the overrides fit the source and each other.
+_HAS_UNITS = "has(self.provisionedThroughput)"
+_INDEX_HAS_UNITS = "has(index.provisionedThroughput)"
+_MAY_BE_ON_DEMAND = (
+    "self.?billingMode.orValue('') != 'PROVISIONED'"
+    f" && !{_HAS_UNITS} && {of_each('globalSecondaryIndexes', 'index', f'!{_INDEX_HAS_UNITS}')}"
+)
+_MAY_BE_PROVISIONED = (
+    "self.?billingMode.orValue('') != 'PAY_PER_REQUEST'"
+    f" && size(self.?vectorIndexes.orValue([])) == 0 && ({has_no_caps('self')})"
+    f" && {of_each('globalSecondaryIndexes', 'index', has_no_caps('index'))}"
+)
+OVERRIDE_RULES = (
+    *RULES_BETWEEN_INDEXES,
+    Rule(
+        f"({_MAY_BE_ON_DEMAND}) || ({_MAY_BE_PROVISIONED})",
+        "give either PROVISIONED and provisionedThroughput, or PAY_PER_REQUEST with its"
+        " onDemandThroughput and vectorIndexes",
+    ),
+    Rule(
+        "self.?billingMode.orValue('') != 'PROVISIONED'"
+        f" || ({_HAS_UNITS} && {of_each('globalSecondaryIndexes', 'index', _INDEX_HAS_UNITS)})",
+        "with PROVISIONED, give the table and each global index a provisionedThroughput",
+    ),
+)
+# The dry run tells whether the overrides fit the source.
 _OVERRIDES = Structure(
     "Where the new table differs from its source, in the words of a Table.",
     {
@@ -228,9 +274,9 @@ _OVERRIDES = Structure(
             description=_KEPT.format("global"),
             items_min=0,
         ),
-        "vectorIndexes": replace(VECTOR_INDEXES, description=_KEPT.format("vector"), items_min=0),
+        "vectorIndexes": replace(VECTOR_INDEXES, description=_KEPT.format("vector")),
     },
-    rules=(unchangeable("overrides"),),
+    rules=(*OVERRIDE_RULES, unchangeable("overrides")),
 )
 
 _IS_ALL = "has(self.all) && self.all"

@@ -1,4 +1,4 @@
-"""A Table's keys and indexes, each by itself. `table_resource.py` has the rules between them."""
+"""A Table's keys and indexes. `table_resource.py` has the rules that tie them to their table."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from stator_core.limits import (
     KEY_ATTRIBUTE_NAME_BYTES_MAX,
     LOCAL_INDEXES_MAX,
     PROJECTED_ATTRIBUTES_PER_INDEX_MAX,
+    PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
     TABLE_NAME_CHARACTERS_MAX,
     TABLE_NAME_CHARACTERS_MIN,
@@ -124,15 +125,15 @@ PROJECTION = Structure(
 )
 
 
-def units_per_second(what: str) -> Integer:
+def _units_per_second(what: str) -> Integer:
     return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
 
 
 PROVISIONED_THROUGHPUT = Structure(
     "What it is provisioned for, with the billing mode PROVISIONED.",
     {
-        "readCapacityUnits": units_per_second("Read"),
-        "writeCapacityUnits": units_per_second("Write"),
+        "readCapacityUnits": _units_per_second("Read"),
+        "writeCapacityUnits": _units_per_second("Write"),
     },
     required=("readCapacityUnits", "writeCapacityUnits"),
 )
@@ -249,7 +250,6 @@ VECTOR_INDEXES = ListOf(
             Rule("self == oldSelf", "a vector index cannot be changed: give it up first"),
         ),
     ),
-    items_min=1,
     items_max=VECTOR_INDEXES_MAX,
     keys=("indexName",),
     rules=(
@@ -258,5 +258,44 @@ VECTOR_INDEXES = ListOf(
             " || one.vectorAttribute.attributeName != other.vectorAttribute.attributeName))",
             "vector indexes of one vectorAttribute have the same dimensions",
         ),
+    ),
+)
+
+
+def _projected(indexes: str, count: str = named_count("index")) -> str:
+    return f"(has(self.{indexes}) ? self.{indexes}.map(index, {count}).sum() : 0)"
+
+
+def of_each(indexes: str, name: str, holds: str) -> str:
+    return f"(!has(self.{indexes}) || self.{indexes}.all({name}, {holds}))"
+
+
+def vector_rule(holds: str, message: str) -> Rule:
+    """Return the rule that the CEL in `holds` is true of each vector index, called `vector`."""
+    return Rule(of_each("vectorIndexes", "vector", holds), message, at=".vectorIndexes")
+
+
+SECONDARY = ("localSecondaryIndexes", "globalSecondaryIndexes")
+# These hold for a Table's spec and for a Restore's overrides.
+RULES_BETWEEN_INDEXES = (
+    Rule(
+        "!has(self.localSecondaryIndexes) || !has(self.globalSecondaryIndexes)"
+        " || !self.localSecondaryIndexes.exists(one,"
+        " self.globalSecondaryIndexes.exists(other, other.indexName == one.indexName))",
+        "no two indexes have one name",
+        at=".globalSecondaryIndexes",
+    ),
+    Rule(
+        f"{_projected('localSecondaryIndexes')} + {_projected('globalSecondaryIndexes')}"
+        f" + {_projected('vectorIndexes', vector_count('index'))}"
+        f" <= {PROJECTED_ATTRIBUTES_PER_TABLE_MAX}",
+        f"all indexes together have at most {PROJECTED_ATTRIBUTES_PER_TABLE_MAX} nonKeyAttributes;"
+        " a vector and each INLINE_FILTER count as one",
+    ),
+    vector_rule(
+        " && ".join(
+            of_each(each, "index", "index.indexName != vector.indexName") for each in SECONDARY
+        ),
+        "a vector index has a name that no other index has",
     ),
 )

@@ -1,6 +1,6 @@
 """`autoScaling` of a Table and of its global indexes, in the words of Application Auto Scaling.
 
-A schedule's text and its time zone are validated by the supervisor, and shown in a condition.
+What `schedule_schema.py` cannot know of a schedule, the supervisor shows in a condition.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from stator_core.limits import (
     SCALING_TARGET_PERCENT_MIN,
     SCALING_UNITS_MAX,
 )
+from stator_operator.resources.schedule_schema import SCALING_RULES, TIME_ZONE_RULE
 from stator_operator.resources.schema import Boolean, Integer, ListOf, Rule, Structure, Text
 
 SCHEDULES_MAX = 20
@@ -32,9 +33,14 @@ _SCHEDULE = Structure(
             "cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes) or"
             " at(2030-01-31T08:00:00).",
             256,
-            pattern=r"^(cron|rate|at)\(.+\)$",
+            rules=SCALING_RULES,
         ),
-        "timeZone": Text("Of cron and at, such as Europe/Berlin. Without it, UTC.", 64, 1),
+        "timeZone": Text(
+            "Of cron and at, such as Europe/Berlin. Without it, UTC.",
+            64,
+            1,
+            rules=(TIME_ZONE_RULE,),
+        ),
         **_BOUNDS,
     },
     required=("name", "schedule"),

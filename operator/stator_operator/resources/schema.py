@@ -32,6 +32,11 @@ class Rule:
         return rule
 
 
+def matches(pattern: str) -> str:
+    """Return CEL that a text has this pattern of RE2's."""
+    return f"self.matches(r'{pattern}')"
+
+
 class Field(Protocol):
     """A field of a resource."""
 
@@ -162,12 +167,17 @@ class TextByName:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """Any JSON, kept as it is given. No rule can look into it, so its reader bounds it."""
+    """Any JSON, kept as it is given. No rule can look into it, so its reader bounds it.
+
+    `checks` are OpenAPI's keywords for it.
+    """
 
     description: str
+    checks: Mapping[str, Any] = field(default_factory=dict)
 
     def openapi(self) -> dict[str, Any]:
-        return {"description": self.description, "x-kubernetes-preserve-unknown-fields": True}
+        schema = {"description": self.description, "x-kubernetes-preserve-unknown-fields": True}
+        return {**schema, **self.checks}
 
 
 @dataclass(frozen=True, slots=True)

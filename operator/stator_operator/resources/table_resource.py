@@ -2,8 +2,8 @@
 
 `attributeDefinitions` is AttributeDefinitions and so on, values are DynamoDB's (`HASH`,
 `PAY_PER_REQUEST`), so that `table_objects.py` turns one into the other without a table of its own.
-Invariant: what CreateTable would refuse for a reason that a schema can know, the API server
-refuses; `specs/test_table_objects.py` compares the two. A definition that no key uses is
+Invariant: what the pool would refuse in any state, the API server refuses as far as a schema can
+know it; `test_verdicts.py` compares the two. A definition that no key uses is
 taken, though: an index may be taken out without its attributes, as by UpdateTable.
 
 AWS: API reference, CreateTable, UpdateTable; Service, account, and table quotas.
@@ -14,7 +14,7 @@ from __future__ import annotations
 from stator_core.limits import (
     GLOBAL_INDEXES_MAX,
     INDEX_NAME_CHARACTERS_MAX,
-    PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
+    RECOVERY_DAYS_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
     TAG_KEY_CHARACTERS_MAX,
     TAG_VALUE_CHARACTERS_MAX,
@@ -22,6 +22,7 @@ from stator_core.limits import (
     TIME_TO_LIVE_NAME_CHARACTERS_MAX,
     VECTOR_INDEXES_MAX,
 )
+from stator_core.requests.tables.tags import PUNCTUATION, RESERVED_PREFIX
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources import storage_pool_resource
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
@@ -30,13 +31,15 @@ from stator_operator.resources.index_schema import (
     DEFINITIONS_MAX,
     LOCAL_INDEXES,
     PROVISIONED_THROUGHPUT,
+    RULES_BETWEEN_INDEXES,
+    SECONDARY,
     SIMPLE_KEY_RULES,
     VECTOR_INDEXES,
     global_indexes,
     key_schema,
-    named_count,
+    of_each,
     table_name,
-    vector_count,
+    vector_rule,
 )
 from stator_operator.resources.pool_schema.volume import VOLUME_SIZE_MIN
 from stator_operator.resources.scaling_schema import AUTO_SCALING, has_fitting_units
@@ -48,6 +51,7 @@ from stator_operator.resources.schema import (
     Rule,
     Structure,
     Text,
+    matches,
     pool_reference,
     status_schema,
     stays_or_stays_away,
@@ -105,24 +109,31 @@ RECOVERY = Structure(
     " change it.",
     {
         "enabled": Boolean("Whether it is on. Switching it off gives up the window.", default=True),
-        "recoveryPeriodInDays": Integer("How far back the table can be restored.", 1, 35, 35),
+        "recoveryPeriodInDays": Integer(
+            "How far back the table can be restored.", 1, RECOVERY_DAYS_MAX, RECOVERY_DAYS_MAX
+        ),
     },
 )
 
+# It names the categories that are refused, because the API server may know an older Unicode.
+TAG_TEXT_RULE = Rule(
+    matches(rf"^([^\pM\pP\pS\p{{Cc}}\p{{Cf}}\p{{Co}}]|[{PUNCTUATION}])*$"),
+    f"a tag has only letters, digits, spaces and {' '.join(PUNCTUATION)}",
+)
+TAG_KEY_RULES = (
+    TAG_TEXT_RULE,
+    Rule(
+        f"!self.lowerAscii().startsWith('{RESERVED_PREFIX}')",
+        f"keys that begin with {RESERVED_PREFIX} are AWS's own",
+    ),
+)
 TAGS = ListOf(
     "DynamoDB's tags of the table.",
     Structure(
         "A tag.",
         {
-            "key": Text(
-                "Its key.",
-                TAG_KEY_CHARACTERS_MAX,
-                1,
-                rules=(
-                    Rule("!self.startsWith('aws:')", "keys that begin with aws: are AWS's own"),
-                ),
-            ),
-            "value": Text("Its value.", TAG_VALUE_CHARACTERS_MAX),
+            "key": Text("Its key.", TAG_KEY_CHARACTERS_MAX, 1, rules=TAG_KEY_RULES),
+            "value": Text("Its value.", TAG_VALUE_CHARACTERS_MAX, rules=(TAG_TEXT_RULE,)),
         },
         required=("key", "value"),
     ),
@@ -137,23 +148,10 @@ _IS_DEFINED = "key.attributeName in self.attributeDefinitions.map(one, one.attri
 
 def _defined(indexes: str) -> Rule:
     return Rule(
-        _of_each(indexes, "index", f"index.keySchema.all(key, {_IS_DEFINED})"),
+        of_each(indexes, "index", f"index.keySchema.all(key, {_IS_DEFINED})"),
         "every attribute of an index's key is defined in attributeDefinitions",
         at=f".{indexes}",
     )
-
-
-def _projected(indexes: str, count: str = named_count("index")) -> str:
-    return f"(has(self.{indexes}) ? self.{indexes}.map(index, {count}).sum() : 0)"
-
-
-def _of_each(indexes: str, name: str, holds: str) -> str:
-    return f"(!has(self.{indexes}) || self.{indexes}.all({name}, {holds}))"
-
-
-def _vector_rule(holds: str, message: str) -> Rule:
-    """Return the rule that the CEL in `holds` is true of each vector index, called `vector`."""
-    return Rule(_of_each("vectorIndexes", "vector", holds), message, at=".vectorIndexes")
 
 
 def _lacks_the_vector(elements: str) -> str:
@@ -179,43 +177,22 @@ _ATTRIBUTE_RULES = (
         "a local index has the HASH attribute of its table",
         at=".localSecondaryIndexes",
     ),
-    Rule(
-        "!has(self.localSecondaryIndexes) || !has(self.globalSecondaryIndexes)"
-        " || !self.localSecondaryIndexes.exists(one,"
-        " self.globalSecondaryIndexes.exists(other, other.indexName == one.indexName))",
-        "no two indexes have one name",
-        at=".globalSecondaryIndexes",
-    ),
-    Rule(
-        f"{_projected('localSecondaryIndexes')} + {_projected('globalSecondaryIndexes')}"
-        f" + {_projected('vectorIndexes', vector_count('index'))}"
-        f" <= {PROJECTED_ATTRIBUTES_PER_TABLE_MAX}",
-        f"all indexes together have at most {PROJECTED_ATTRIBUTES_PER_TABLE_MAX} nonKeyAttributes;"
-        " a vector and each INLINE_FILTER count as one",
-    ),
 )
-_SECONDARY = ("localSecondaryIndexes", "globalSecondaryIndexes")
 _SCHEMA_LACKS_THE_VECTOR = f"!has(index.searchSchema) || {_lacks_the_vector('index.searchSchema')}"
 _VECTOR_RULES = (
-    _vector_rule(
+    vector_rule(
         "self.billingMode == 'PAY_PER_REQUEST'", "a table with vector indexes is PAY_PER_REQUEST"
     ),
-    _vector_rule(
+    vector_rule(
         f"!has(vector.searchSchema) || vector.searchSchema.all(key, {_IS_DEFINED})",
         "every attribute of a searchSchema is defined in attributeDefinitions",
     ),
-    _vector_rule(
-        " && ".join(
-            _of_each(each, "index", "index.indexName != vector.indexName") for each in _SECONDARY
-        ),
-        "a vector index has a name that no other index has",
-    ),
-    _vector_rule(
+    vector_rule(
         " && ".join(
             (
                 _lacks_the_vector("self.keySchema"),
-                *(_of_each(it, "index", _lacks_the_vector("index.keySchema")) for it in _SECONDARY),
-                _of_each("vectorIndexes", "index", _SCHEMA_LACKS_THE_VECTOR),
+                *(of_each(it, "index", _lacks_the_vector("index.keySchema")) for it in SECONDARY),
+                of_each("vectorIndexes", "index", _SCHEMA_LACKS_THE_VECTOR),
             )
         ),
         "a vectorAttribute stands in no key and in no searchSchema",
@@ -296,7 +273,14 @@ SPEC = Structure(
         ),
     },
     required=("tableName", "attributeDefinitions", "keySchema"),
-    rules=(*_PLACE_RULES, *_ATTRIBUTE_RULES, *_VECTOR_RULES, *_BILLING_RULES, *CAPS_RULES),
+    rules=(
+        *_PLACE_RULES,
+        *_ATTRIBUTE_RULES,
+        *RULES_BETWEEN_INDEXES,
+        *_VECTOR_RULES,
+        *_BILLING_RULES,
+        *CAPS_RULES,
+    ),
 )
 
 _INDEX_STATUS = Structure(

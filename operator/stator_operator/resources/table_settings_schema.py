@@ -6,18 +6,28 @@ leaves it as clients have set it.
 
 from __future__ import annotations
 
+from stator_core.model.tables.encryption import KEY_CHARACTERS_MAX
 from stator_core.requests.members.constraints import TABLE_CLASS
-from stator_operator.resources.index_schema import units_per_second
-from stator_operator.resources.schema import Boolean, Document, Field, Rule, Structure, Text
+from stator_operator.resources.policy_schema import RESOURCE_POLICY_CHECKS
+from stator_operator.resources.schema import (
+    Boolean,
+    Document,
+    Field,
+    Integer,
+    Rule,
+    Structure,
+    Text,
+)
 
 _STAYS = "Without it, what is set stays."
-
+_READ_UNITS = Integer("Read units per second.", 1)
+_WRITE_UNITS = Integer("Write units per second.", 1)
 
 ON_DEMAND_THROUGHPUT = Structure(
     f"Caps, with the billing mode PAY_PER_REQUEST. An empty object removes them. {_STAYS}",
     {
-        "maxReadRequestUnits": units_per_second("Read"),
-        "maxWriteRequestUnits": units_per_second("Write"),
+        "maxReadRequestUnits": _READ_UNITS,
+        "maxWriteRequestUnits": _WRITE_UNITS,
     },
 )
 CAPACITY: dict[str, Field] = {
@@ -25,8 +35,8 @@ CAPACITY: dict[str, Field] = {
     "warmThroughput": Structure(
         "The units that it is ready for, at least. They never go down.",
         {
-            "readUnitsPerSecond": units_per_second("Read"),
-            "writeUnitsPerSecond": units_per_second("Write"),
+            "readUnitsPerSecond": _READ_UNITS,
+            "writeUnitsPerSecond": _WRITE_UNITS,
         },
     ),
 }
@@ -39,7 +49,9 @@ SETTINGS: dict[str, Field] = {
         {
             "enabled": Boolean("False: the pool's default key.", default=True),
             "sseType": Text("The kind of key.", values=("KMS",)),
-            "kmsMasterKeyId": Text("The key, as NAME, alias/NAME or the ARN of either.", 2_048, 1),
+            "kmsMasterKeyId": Text(
+                "The key, as NAME, alias/NAME or the ARN of either.", KEY_CHARACTERS_MAX, 1
+            ),
         },
         rules=(
             Rule("self.enabled || !has(self.sseType)", "sseType needs enabled", at=".sseType"),
@@ -51,12 +63,14 @@ SETTINGS: dict[str, Field] = {
         ),
     ),
     "resourcePolicy": Document(
-        f"The table's own policy, as YAML or as JSON text. An empty one removes it. {_STAYS}"
+        f"The table's own policy, as YAML or as JSON text. An empty one removes it. {_STAYS}",
+        RESOURCE_POLICY_CHECKS,
     ),
 }
 
 
-def _has_no_caps(part: str) -> str:
+def has_no_caps(part: str) -> str:
+    """Return CEL that this table or index has no on-demand caps."""
     caps = f"{part}.onDemandThroughput"
     either = f"has({caps}.maxReadRequestUnits) || has({caps}.maxWriteRequestUnits)"
     return f"!has({caps}) || !({either})"
@@ -64,13 +78,13 @@ def _has_no_caps(part: str) -> str:
 
 CAPS_RULES = (
     Rule(
-        f"self.billingMode == 'PAY_PER_REQUEST' || {_has_no_caps('self')}",
+        f"self.billingMode == 'PAY_PER_REQUEST' || {has_no_caps('self')}",
         "only PAY_PER_REQUEST has an onDemandThroughput",
         at=".onDemandThroughput",
     ),
     Rule(
         "self.billingMode == 'PAY_PER_REQUEST' || !has(self.globalSecondaryIndexes)"
-        f" || self.globalSecondaryIndexes.all(index, {_has_no_caps('index')})",
+        f" || self.globalSecondaryIndexes.all(index, {has_no_caps('index')})",
         "only indexes of PAY_PER_REQUEST have an onDemandThroughput",
         at=".globalSecondaryIndexes",
     ),

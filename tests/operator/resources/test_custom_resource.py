@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from resource_changes import CHANGES, NEW
+from samples.sample_refusals import MISTAKES
 from stator_operator.resources.custom_resource import Resource
 from stator_operator.resources.custom_resources import RESOURCES
 from table_specs import REFUSED
@@ -106,7 +107,7 @@ def test_the_newest_generation_and_conditions_are_in_the_status(resource: Resour
 
 def test_every_rule_is_met_by_an_object_that_it_refuses() -> None:
     """The objects themselves are shown to an API server by tests/kubernetes."""
-    refusals = [each.words for each in REFUSED]
+    refusals = [*MISTAKES, *(each.words for each in REFUSED)]
     refusals += [each.words for each in (*NEW, *CHANGES) if each.words is not None]
     unmet = {
         rule["message"]

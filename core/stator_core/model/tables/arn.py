@@ -31,7 +31,8 @@ _MISSING_PART = {
 }
 _RESOURCE = re.compile(r"table/([a-zA-Z0-9_.-]+)(?:/stream/(.+))?")
 _DATED_ID = re.compile(r"0[0-9]{13}-[0-9a-f]{8}")
-_DATED = re.compile(r"(arn:[^:]*:[^:]*:([^:]*):([^:]*):table/([a-zA-Z0-9_.-]{3,255}))/(\w+)/(.+)")
+DATED_TABLE_PATTERN = r"arn:[^:]*:[^:]*:([^:]*):([^:]*):table/([a-zA-Z0-9_.-]{3,255})"
+_DATED = re.compile(rf"({DATED_TABLE_PATTERN})/(\w+)/(.+)")
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,8 +34,8 @@ UNTAG_RESOURCE_SHAPE = Structure(
 )
 LIST_TAGS_SHAPE = Structure("ListTagsOfResourceInput", {"ResourceArn": STRING, "NextToken": STRING})
 RESERVED_PREFIX = "aws:"
-_PLAIN_TEXT = re.compile(r"[a-zA-Z0-9 _.:/=+@-]*")
-_PUNCTUATION = frozenset("_.:/=+@-")
+PUNCTUATION = "_.:/=+@-"
+_PLAIN_TEXT = re.compile(f"[a-zA-Z0-9 {PUNCTUATION}]*")
 _CHARACTER_CATEGORIES = frozenset("LNZ")  # letters, digits and blanks of every script
 
 
@@ -162,7 +162,7 @@ def _is_tag_text(text: str) -> bool:
     if _PLAIN_TEXT.fullmatch(text) is not None:
         return True
     return all(
-        character in _PUNCTUATION or unicodedata.category(character)[0] in _CHARACTER_CATEGORIES
+        character in PUNCTUATION or unicodedata.category(character)[0] in _CHARACTER_CATEGORIES
         for character in text
     )
 
