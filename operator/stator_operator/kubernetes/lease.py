@@ -15,7 +15,7 @@ ends too, because its watches and all that it remembers are of a history that no
 
 The Lease also keeps older operators away from newer data, because no rollback replaces it. It is
 annotated with the highest format level that a pool has had, and an operator that does not support
-that level never takes it. Those up to 0.5.0 read no annotation. They honour a holder and its
+that level never takes it. The oldest ones read no annotation. They honour a holder and its
 duration, though, so an annotated Lease always names a holder, and claims to last for decades.
 
 Kubernetes: "Leases".
