@@ -277,7 +277,7 @@ class TableSpecs:
         if table.shown_status in ("CREATING", "DELETING"):
             return None
         found = edits.to_mirror(self._unscaled(desired), table, spec.edits, holder.withheld)
-        return parts.with_parts(spec.body, desired_table.body_of(table), found) if found else None
+        return edits.mirrored(spec.body, table, found) if found else None
 
     def scaling_of(self, name: str) -> tuple[str, str] | None:
         """Return a reason and a message about a table's auto scaling, if there are any."""

@@ -85,6 +85,19 @@ def to_mirror(
     return {part for part in differing if not _causes_steps(part, edits)}
 
 
+def mirrored(body: Members, table: Table, found: Collection[str]) -> Members:
+    """Return the spec with these parts as the table has them, or the first half of that change.
+
+    A Table's schema lets no index, stream or time to live take another's place in one write.
+    """
+    fixed = (f"{parts.INDEX}:", parts.STREAM, parts.TIME_TO_LIVE)
+    if former := [
+        part for part in parts.parts_of(body) if part in found and part.startswith(fixed)
+    ]:
+        return parts.with_parts(body, {}, former)
+    return parts.with_parts(body, body_of(table), found)
+
+
 def final_settings(desired: DesiredTable, part: str) -> Settings:
     """Return what Regions are to agree on for a part whose change can take two steps.
 

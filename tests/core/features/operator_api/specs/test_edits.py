@@ -55,6 +55,14 @@ def test_only_what_differs_from_the_spec_before_is_an_edit():
     assert edits.to_mirror(parse(PLAIN | TAGS), table, *found) == {"Index:by-a"}
 
 
+def test_an_index_of_another_shape_is_mirrored_in_two_writes():
+    other = INDEXED | {"AttributeDefinitions": attributes(pk="S", a="N")}
+
+    first = edits.mirrored(INDEXED, table_of(other), ["Index:by-a"])
+
+    assert (first, edits.mirrored(first, table_of(other), ["Index:by-a"])) == (PLAIN, other)
+
+
 def test_a_mirrored_value_is_no_edit_and_ends_one_that_waits():
     mirrored = {"mirrored": [parts.TIME_TO_LIVE], "waiting": [parts.TIME_TO_LIVE, "Tags:old"]}
 
