@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -27,6 +28,11 @@ TABLE = an_object("Table", table_specs.plain() | {"pool": "default", "deletionPo
 NAMED = {"TableName": TABLE["spec"]["tableName"]}
 NODE_PORT = 30_002
 PAUSE_SECONDS = 0.2
+BACKLOG_ITEMS = 5_000
+
+
+def _item(key):
+    return {"Artist": {"S": key}}
 
 
 class Region:
@@ -53,29 +59,48 @@ class Region:
             self.pool.kubectl.apply(*objects, namespace=self.pool.namespace)
 
     def delete_all(self, kinds):
+        self.kubectl("delete", kinds, "--all", "--wait=false")
+        self.until_gone(kinds)
+
+    def until_gone(self, kinds):
         def are_gone():
             self.operator.restart_after_lost_lease()
             return time.sleep(0.5) if self.kubectl("get", kinds, "--output=name").strip() else True
 
-        self.kubectl("delete", kinds, "--all", "--wait=false")
         with self.entered():
             wait_for(are_gone, f"{self.name} has no {kinds}", LIFE_SECONDS)
 
-    def until(self, reason):
+    def until(self, reason, condition="Replicating"):
+        """Return the condition's message."""
+
         def is_said():
             self.operator.restart_after_lost_lease()
             body = self.pool.kubectl.get("globaltables", "one", self.pool.own)
-            found = condition_of(body, "Replicating")
+            found = condition_of(body, condition)
             is_new = found.get("observedGeneration") == body["metadata"]["generation"]
-            return (is_new and found["reason"] == reason) or None
+            return found if is_new and found["reason"] == reason else None
 
         with self.entered():
-            wait_for(is_said, f"{self.name} says {reason}", LIFE_SECONDS)
+            found = wait_for(is_said, f"{self.name} says {reason}", LIFE_SECONDS)
         print(time.strftime("%X"), self.name, reason)
+        return found["message"]
+
+    def described(self):
+        with self.entered():
+            return surely(self.client.describe_table, **NAMED)["Table"]
+
+    def put_all(self, keys):
+        for batch in itertools.batched(keys, 25, strict=False):
+            left = {NAMED["TableName"]: [{"PutRequest": {"Item": _item(key)}} for key in batch]}
+            with self.entered():
+                while left:
+                    left = surely(self.client.batch_write_item, RequestItems=left)[
+                        "UnprocessedItems"
+                    ]
 
     def put(self, key):
         with self.entered():
-            surely(self.client.put_item, **NAMED, Item={"Artist": {"S": key}})
+            surely(self.client.put_item, **NAMED, Item=_item(key))
 
     def items(self):
         pages = self.client.get_paginator("scan").paginate(**NAMED, ConsistentRead=True)
@@ -153,11 +178,19 @@ def more_writes(regions):
     wait_for(lambda: all(each.writes >= aim for each, aim in aims) or None, "writes", LIFE_SECONDS)
 
 
-def list_regions(regions, listed, **more):
-    entries = [{"name": each.name, "endpoint": each.endpoint} for each in listed]
+def list_regions(regions, listed, fields=None, **more):
+    """`fields` has further fields of the entries, by Region."""
+    entries = [
+        {"name": each.name, "endpoint": each.endpoint, **(fields or {}).get(each, {})}
+        for each in listed
+    ]
     spec = {"tableName": NAMED["TableName"], "regions": entries, **more}
     for each in regions:
         each.apply(an_object("GlobalTable", spec))
+
+
+def printed(field, message):
+    return re.search(f"`{field}: ([^`]+)`", message)[1]
 
 
 def until_active(regions):
@@ -223,8 +256,7 @@ def test_no_item_is_lost_or_comes_back_whatever_happens_to_a_region(regions, net
     list_regions(regions, regions)
     until_active(regions)
     assert f"{US} Active" in regions[0].kubectl("get", "gtbl")
-    with regions[0].entered():
-        assert f":{EU}:" in surely(regions[0].client.describe_table, **NAMED)["Table"]["TableArn"]
+    assert f":{EU}:" in regions[0].described()["TableArn"]
 
     with ledger.written(regions):
         more_writes(regions)
@@ -259,6 +291,71 @@ def test_no_item_is_lost_or_comes_back_whatever_happens_to_a_region(regions, net
     ledger.judge(regions)
 
 
+def replace_while_one_operator_is_late(regions, network, ledger):
+    """The commit that gives the Region up stays in Git. One operator sees the replacement first."""
+    prompt, late, lost = regions
+    network.cut(lost.pool.cluster)
+    lost_id = printed("givenUpTableId", prompt.until("Unreachable"))
+    assert lost_id == lost.described()["TableId"]
+    late.operator.kill()
+    list_regions(regions, regions, {lost: {"givenUp": True, "givenUpTableId": lost_id}})
+    prompt.until("Active")
+    lost.until("GivenUp")
+
+    with ledger.written([prompt, late]):
+        lost.delete_all("tables")
+        lost.apply(TABLE)
+        network.mend()
+        lost.until("Active")
+        more_writes([prompt, late])
+    new_id = lost.described()["TableId"]
+
+    with ledger.written(regions):
+        more_writes(regions)
+        with late.entered():
+            late.operator.start()
+        assert printed("givenUpTableId", late.until("AnotherTableId", "RemovalIgnored")) == new_id
+        until_active(regions)
+        more_writes(regions)
+    ledger.judge(regions)
+
+
+def remove_all_amid_a_backlog(regions, network, ledger):
+    network.cut()
+    backlog = [f"backlog {number}" for number in range(BACKLOG_ITEMS)]
+    regions[1].put_all(backlog)
+    ledger.there.update(backlog)
+    with ledger.written(regions):
+        more_writes(regions)
+
+    for each in regions:
+        each.kubectl("delete", "globaltables", "--all", "--wait=false")
+    for each in regions:
+        each.until("NoFullMember", "Ready")
+    network.mend()
+    for each in regions:
+        each.until_gone("globaltables")
+
+    assert not any("Replicas" in each.described() for each in regions)
+    ledger.judge(regions)
+
+
+@pytest.mark.thorough
+@pytest.mark.timeout(900, func_only=True)
+def test_commits_that_replace_and_remove_regions_lose_no_write(regions, network):
+    ledger = Ledger()
+    for each in regions:
+        each.apply(TABLE)
+    list_regions(regions, regions)
+    until_active(regions)
+    with ledger.written(regions):
+        more_writes(regions)
+    ledger.judge(regions)
+
+    replace_while_one_operator_is_late(regions, network, ledger)
+    remove_all_amid_a_backlog(regions, network, ledger)
+
+
 @pytest.mark.thorough
 @pytest.mark.timeout(900, func_only=True)
 def test_a_strong_table_serves_where_two_regions_meet(regions, network):
@@ -282,10 +379,14 @@ def test_a_strong_table_serves_where_two_regions_meet(regions, network):
     assert witness.kubectl("get", "tables", "--output=name") == ""
 
     list_regions(regions, regions, **strong, keepOnly=eu.name)
+    table_id = printed("keepOnlyTableId", us.until("TableIdMissing", "RemovalIgnored"))
+    us.put("Ella")
+    list_regions(regions, regions, **strong, keepOnly=eu.name, keepOnlyTableId=table_id)
     for each in regions:
         each.until("Dissolved")
     eu.put("Etta")
     assert eu.items().keys() == {"Nina", "Ella", "Etta"}
 
 
+test_commits_that_replace_and_remove_regions_lose_no_write.__test__ = len(NAMES) == 3
 test_a_strong_table_serves_where_two_regions_meet.__test__ = len(NAMES) == 3

@@ -58,6 +58,7 @@ async def test_a_replacement_joins_and_stays_although_one_cluster_is_late(west, 
         want(region, west, east, south, **spec)
     await together(west, east, south)
     want(east, west, east, south, **spec)
+    await asyncio.sleep(3)
 
     await south.put("b")
     await asyncio.sleep(3)
