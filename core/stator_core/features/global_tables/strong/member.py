@@ -254,7 +254,9 @@ class Member:
     def _mark(self, turn: Turn, entries: list[Entry]) -> None:
         before = self._log.mark
         self.settled = max(self.settled, min(before.applied.entry, *self._others_applied.values()))
-        dropped = min(self.settled, before.dropped + DROPPED_MAX)
+        # A leader sends again what was not acknowledged, and has no snapshot to send instead.
+        needless = min(self.settled, self._raft.applied_and_replicated())
+        dropped = min(max(needless, before.dropped), before.dropped + DROPPED_MAX)
         self._raft.compact(dropped)
         turn.mark = turn.mark._replace(
             dropped=dropped,

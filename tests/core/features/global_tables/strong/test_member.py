@@ -22,7 +22,7 @@ class Regions:
             for name, records in self.records.items()
         }
         self.written = {name: [] for name in GROUP.regions}
-        self.sent = []
+        self.sent, self.mute = [], set()  # Of a mute Region's messages only the heads arrive.
         self.run(6)
 
     def run(self, seconds):
@@ -39,7 +39,7 @@ class Regions:
         for number, note in turn.early + turn.late:
             self.sent.append(note)
             if self.cut_off.isdisjoint({name, receiver := member.region_of(number)}):
-                self.members[receiver].receive(self.now, head, [note])
+                self.members[receiver].receive(self.now, head, [note] * (name not in self.mute))
         if done := member.unapplied():
             self.written[name] += done.writes
             member.was_applied(done)
@@ -127,3 +127,20 @@ def test_a_write_is_never_sent_in_a_second_term_but_a_read_is(regions):
 
     sent = {(it.term, it.kind) for it in regions.sent if isinstance(it, LogRequest)}
     assert [kind for _, kind in sorted(sent)] == [Kind.READ, Kind.WRITE, Kind.READ]
+
+
+def test_the_leader_keeps_an_entry_that_a_region_has_applied_until_it_is_acknowledged(regions):
+    leader = regions.members["east"].leader
+    follower = next(name for name in GROUP.regions if name != leader)
+    regions.mute = {follower}
+    for _ in range(2):  # The second append tells it that the first is committed.
+        regions.write(leader)
+        regions.run(1)
+    regions.run(2)
+    regions.members[leader].unreachable(regions.now, follower)
+
+    regions.mute = set()
+    regions.write(leader)
+    regions.run(3)
+
+    assert len(regions.written[follower]) == 3
