@@ -16,6 +16,7 @@ from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_operator.kubernetes.conditions import condition_of
+from stator_operator.kubernetes.work_queue import Key
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -80,6 +81,18 @@ class Regions:
                 return
             await asyncio.sleep(0.3)
         raise AssertionError(found)
+
+    async def until_gone(self, *objects):
+        """Reconcile the GlobalTables and Tables, until these clusters have none of these kinds."""
+        for _ in range(100):
+            for kept in self.kept:
+                await kept.look(KIND)
+                await kept.reconcile(Key("Table", NAMESPACE, "music"))
+            left = [found for kept, kind in objects for found in kept.server.of(kind)]
+            if not left:
+                return
+            await asyncio.sleep(0.5)
+        raise AssertionError([found["status"]["conditions"] for found in left])
 
 
 def play_regions(scene, *more, witness=None):

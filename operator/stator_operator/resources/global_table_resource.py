@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_core.features.global_tables.membership.membership import REGIONS_MAX
 from stator_operator.resources.backup_resources import TABLE_NAME
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.pool_schema.region import region_name
@@ -18,8 +19,6 @@ from stator_operator.resources.schema import (
     stays_or_stays_away,
     unchangeable,
 )
-
-REGIONS_MAX = 16
 
 
 def _table_id(description: str) -> Text:

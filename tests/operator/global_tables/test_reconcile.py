@@ -1,128 +1,23 @@
 """GlobalTables in several clusters, each with a real supervisor and real storage pods behind."""
 
 import asyncio
-import contextlib
-from functools import partial
 
-import orjson
 import pytest
 
-from fake_api import FakeApi
 from model.objects import rewind, snapshot
-from real_supervisor import NAMESPACE, POOL, Kept, play
-from resource_changes import an_object
-from samples.sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
+from real_regions import KIND, artists, delete, make_region, play_regions, put, write
+from real_supervisor import NAMESPACE, POOL, play
+from samples.sample_regions import AP, EU, US, global_table_spec, strong_spec
 from stator_core.model.tables.deleted import table_deleted
 from stator_core.model.tables.deletion import Deletion
-from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.membership.context import RegionsContext
-from stator_node.features.global_tables.membership.service import GlobalTables
-from stator_node.features.global_tables.node_requests import ReplicationRequests
-from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_operator.global_tables.outdated import SENT_ANNOTATION
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.sole_objects import RENAME_SECONDS
-from support import virtual_hosts
-from support.small_cluster import CALLER, SmallCluster
+from support.small_cluster import CALLER
 from table_stories import look
 
 pytestmark = pytest.mark.long
-
-KIND = "GlobalTable"
-
-
-class Regions:
-    def __init__(self):
-        self.is_cut = False
-        self.carries_items = True
-        self.kept = []
-        self.operations = {}
-        self._endpoints = {}
-
-    async def add(self, name, stack, has_table):
-        cluster = await stack.enter_async_context(SmallCluster())
-        server = await stack.enter_async_context(FakeApi())
-        for pod in cluster.pods:
-            ReplicationRequests(pod.node, partial(self._carry, name))
-        data, ask = ClusterReplication(cluster.partition_calls), partial(self._ask, name)
-        parts = cluster.catalog, cluster.tables, data, ask, cluster.clock
-        tables = GlobalTables(RegionsContext(name, {}, *parts))
-        self._endpoints[name] = tables.receive, data.arrivals.take
-        self.operations[name] = tables.operations()
-        kept = Kept(server, cluster, want_replicas=tables.want)
-        tables.change_by(kept.supervisor.asks.operations())
-        stack.push_async_callback(kept.close)
-        for run in (tables.run, kept.supervisor.wanted.run):
-            stack.callback(asyncio.create_task(run()).cancel)
-        kept.put_pool()
-        make_region(kept, name)
-        if has_table:
-            kept.put_table(deletionPolicy="Delete")
-            await kept.until_rest()
-        self.kept.append(kept)
-
-    def _reach(self, region):
-        if self.is_cut:
-            raise RegionUnreachable(f"{region} does not answer")
-        return self._endpoints[region]
-
-    async def _ask(self, own, region, _endpoint, members):
-        answer = await self._reach(region)[0](own, orjson.loads(orjson.dumps(members)))
-        return orjson.loads(orjson.dumps(answer))
-
-    async def _carry(self, own, peer, body):
-        if not self.carries_items:
-            raise RegionUnreachable(f"{peer.region} takes no items")
-        return await self._reach(peer.region)[1](own, body)
-
-    async def apply(self, *reasons, **spec):
-        for kept in self.kept:
-            put(kept, **spec)
-        await self.until(*reasons)
-
-    async def until(self, *reasons):
-        """What each Region says; None where it has no object."""
-        for _ in range(40):
-            found = [condition_of(await kept.look(KIND) or {}, "Replicating") for kept in self.kept]
-            if tuple(each.get("reason") for each in found) == reasons:
-                return
-            await asyncio.sleep(0.3)
-        raise AssertionError(found)
-
-    async def until_gone(self, *objects):
-        """Reconcile the GlobalTables and Tables, until these clusters have none of these kinds."""
-        for _ in range(100):
-            for kept in self.kept:
-                await kept.look(KIND)
-                await kept.until(lambda: True)
-            left = [found for kept, kind in objects for found in kept.server.of(kind)]
-            if not left:
-                return
-            await asyncio.sleep(0.5)
-        raise AssertionError([found["status"]["conditions"] for found in left[::-1]])
-
-
-def play_regions(scene, *more, witness=None):
-    async def played():
-        regions = Regions()
-        async with contextlib.AsyncExitStack() as stack:
-            for name in (EU, US, *more):
-                await regions.add(name, stack, name != witness)
-            await scene(regions, *regions.kept)
-
-    virtual_hosts.run(played())
-
-
-def make_region(kept, name):
-    kept.server.objects["storagepools", NAMESPACE, POOL]["spec"]["region"] = REGION | {"name": name}
-
-
-def put(kept, name="one", whole=None, **spec):
-    new = an_object(KIND, {}, name)
-    new["metadata"] |= {"namespace": NAMESPACE, "creationTimestamp": "2026-01-01T12:00:00Z"}
-    found = kept.server.objects.get(("globaltables", NAMESPACE, name), new)
-    kept.server.put(found | {"spec": whole or global_table_spec(**spec)})
 
 
 def table_id_of(kept):
@@ -136,20 +31,6 @@ def without(lost, **marked):
     (entry,) = (each for each in spec["regions"] if each["name"] == name)
     entry["givenUpTableId"] = table_id_of(lost)
     return spec
-
-
-async def delete(kept, kind=KIND, name="one"):
-    body = await kept.api.get(kind, NAMESPACE, name)
-    await kept.api.delete(kind, NAMESPACE, name, body["metadata"]["uid"])
-
-
-async def write(kept, artist):
-    await kept.cluster.execute("PutItem", TableName="Music", Item={"Artist": {"S": artist}})
-
-
-async def artists(kept):
-    found = await kept.cluster.execute("Scan", TableName="Music", ConsistentRead=True)
-    return {each["Artist"]["S"] for each in found["Items"]}
 
 
 def test_regions_join_pause_and_leave_with_their_items():
