@@ -11,6 +11,7 @@ from simulation.operated.gitops import settings
 from simulation.operated.gitops.cluster import TABLE
 from simulation.operated.gitops.ledger import SERVING, Copy
 from simulation.operated.judge import ids_of, is_done, require, summary_of
+from simulation.operated.people import messages_of
 from simulation.product.client import Refused
 from simulation.promise import PromiseBroken
 from stator_operator.kubernetes.conditions import condition_of, conditions_of, is_true
@@ -22,6 +23,7 @@ SETTLE_SECONDS = 60
 QUIET_SECONDS = 4  # for which an object that is not done must have said the same
 ENDED = ("Alone", "Dissolved")  # reasons of a GlobalTable with nothing to replicate
 OF_A_SOUND_LINK = ("Unreachable", "Lagging", "Stalled")  # These must end, unless a Region is lost.
+GIVEN_UP = "a replica is given up without a word about it"
 UNSENT = "a write does not reach a replica that stays"
 STRANDED = "a write stays in a Region that has left"
 
@@ -139,11 +141,15 @@ class Judge:
                 yield Flaw(STRANDED, f"so many lack: {details}")
 
     def _replicas(self, found):
+        for copy in self._ledger.copies():
+            says = messages_of(copy.cluster.found("GlobalTable") or {})
+            is_given_up = f"{copy.cluster.name}: This Region was given up" in says
+            require(copy.is_given_up or not is_given_up, GIVEN_UP, copy)
         for copy, other in itertools.permutations(self._ledger.copies(), 2):
             are_partners = other in self._ledger.partners_of(copy)
             if other in copy.partners and copy.must_stay and other.must_stay:
                 if not copy.lists(other):
-                    yield Flaw("a replica is given up without a word about it", (copy, other))
+                    yield Flaw(GIVEN_UP, (copy, other))
             if are_partners and found.get(copy) != found.get(other):
                 yield Flaw("replicas differ", (copy, other))
 
