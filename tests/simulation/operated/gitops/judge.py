@@ -54,6 +54,14 @@ class Judge:
         known = bool(copy.replicas), set(copy.items), shown
         self._backups.append(AskedBackup(copy.cluster, name, copy, *known))
 
+    def check_statuses(self):
+        """This also shows of a replacement that is given up before it is full."""
+        meant = [each.cluster for each in self._ledger.given_up]
+        for cluster in self._run.clusters():
+            says = messages_of(cluster.found("GlobalTable") or {})
+            is_given_up = f"{cluster.name}: This Region was given up" in says
+            require(cluster in meant or not is_given_up, GIVEN_UP, cluster)
+
     async def rest(self):
         """After the faults, wait until each object is done or says why not, and that is true."""
         run = self._run
@@ -141,10 +149,6 @@ class Judge:
                 yield Flaw(STRANDED, f"so many lack: {details}")
 
     def _replicas(self, found):
-        for copy in self._ledger.copies():
-            says = messages_of(copy.cluster.found("GlobalTable") or {})
-            is_given_up = f"{copy.cluster.name}: This Region was given up" in says
-            require(copy.is_given_up or not is_given_up, GIVEN_UP, copy)
         for copy, other in itertools.permutations(self._ledger.copies(), 2):
             are_partners = other in self._ledger.partners_of(copy)
             if other in copy.partners and copy.must_stay and other.must_stay:

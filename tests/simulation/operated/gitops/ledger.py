@@ -85,7 +85,7 @@ class Ledger:
         self._run = run
         self._newest = {}  # by cluster
         self._looking = defaultdict(asyncio.Lock)
-        self.wishes, self.writes = [], []
+        self.wishes, self.writes, self.given_up = [], [], []
         self.unasked = []  # These fail the run at its end, so that they hide no loss of items.
         self.has_ended_strong_table = False
 
@@ -205,6 +205,7 @@ class Ledger:
     def note_given_up(self, copy):
         """Whoever has deleted a replica has counted on the others. If all are lost, it stays."""
         copy.is_given_up = True
+        self.given_up.append(copy)
         if copy.cluster.is_lost and not copy.may_go:
             for each in self.copies():
                 each.may_go &= list(each.replicas) != [copy.cluster.name]

@@ -3,6 +3,7 @@
 import asyncio
 import math
 import random
+from types import SimpleNamespace
 
 from simulation.operated import run as operated
 from simulation.operated.gitops import clients, steps, stories
@@ -25,6 +26,7 @@ class GitOpsRun(run.Run):
         self.has_clients, self._deadline = False, math.inf  # Each wait has its own limit.
         self.ledger, self.people = Ledger(self), People(self)
         self.judge = Judge(self)
+        self.statuses = SimpleNamespace(saw=lambda *_: None)  # Joining makes a table CREATING.
         self._clusters = {name: Cluster(self, name) for name in REGIONS}
         self._connect()
         self._faults_until = 0.0
@@ -50,6 +52,7 @@ class GitOpsRun(run.Run):
 
     async def follow(self):
         """Let people read the conditions, and tools apply what has had to wait."""
+        self.judge.check_statuses()
         self.people.follow_conditions()
         for cluster in self.clusters():
             if cluster.can_catch_up():
