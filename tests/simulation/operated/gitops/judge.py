@@ -11,7 +11,6 @@ from simulation.operated.gitops import settings
 from simulation.operated.gitops.cluster import TABLE
 from simulation.operated.gitops.ledger import SERVING, Copy
 from simulation.operated.judge import ids_of, is_done, require, summary_of
-from simulation.operated.people import messages_of
 from simulation.product.client import Refused
 from simulation.promise import PromiseBroken
 from stator_operator.kubernetes.conditions import condition_of, conditions_of, is_true
@@ -23,7 +22,6 @@ SETTLE_SECONDS = 60
 QUIET_SECONDS = 4  # for which an object that is not done must have said the same
 ENDED = ("Alone", "Dissolved")  # reasons of a GlobalTable with nothing to replicate
 OF_A_SOUND_LINK = ("Unreachable", "Lagging", "Stalled")  # These must end, unless a Region is lost.
-GIVEN_UP = "a replica is given up without a word about it"
 UNSENT = "a write does not reach a replica that stays"
 STRANDED = "a write stays in a Region that has left"
 
@@ -53,14 +51,6 @@ class Judge:
         shown = {each: set(each.shown) for each in self._ledger.copies()}
         known = bool(copy.replicas), set(copy.items), shown
         self._backups.append(AskedBackup(copy.cluster, name, copy, *known))
-
-    def check_statuses(self):
-        """This also shows of a replacement that is given up before it is full."""
-        meant = [each.cluster for each in self._ledger.given_up]
-        for cluster in self._run.clusters():
-            says = messages_of(cluster.found("GlobalTable") or {})
-            is_given_up = f"{cluster.name}: This Region was given up" in says
-            require(cluster in meant or not is_given_up, GIVEN_UP, cluster)
 
     async def rest(self):
         """After the faults, wait until each object is done or says why not, and that is true."""
@@ -150,11 +140,7 @@ class Judge:
 
     def _replicas(self, found):
         for copy, other in itertools.permutations(self._ledger.copies(), 2):
-            are_partners = other in self._ledger.partners_of(copy)
-            if other in copy.partners and copy.must_stay and other.must_stay:
-                if not copy.lists(other):
-                    yield Flaw(GIVEN_UP, (copy, other))
-            if are_partners and found.get(copy) != found.get(other):
+            if other in self._ledger.partners_of(copy) and found.get(copy) != found.get(other):
                 yield Flaw("replicas differ", (copy, other))
 
     def _specs(self):

@@ -85,7 +85,7 @@ class Ledger:
         self._run = run
         self._newest = {}  # by cluster
         self._looking = defaultdict(asyncio.Lock)
-        self.wishes, self.writes, self.given_up = [], [], []
+        self.wishes, self.writes = [], []
         self.unasked = []  # These fail the run at its end, so that they hide no loss of items.
         self.has_ended_strong_table = False
 
@@ -106,6 +106,9 @@ class Ledger:
             await self.look_at(cluster)
         for copy in self.copies():
             listed = [each for each in self.copies() if each.lists(copy) and copy.lists(each)]
+            for each in copy.met if copy.must_stay else ():
+                promise = "a replica is given up without a word about it"
+                require(copy.lists(each) or not each.must_stay, promise, f"{each} by {copy}")
             copy.met += [each for each in listed if each not in copy.met]
             copy.partners += [it for it in self.partners_of(copy) if it not in copy.partners]
             if set(copy.replicas.values()) == {"DELETING"}:
@@ -181,9 +184,9 @@ class Ledger:
 
     def note_applied(self, cluster, before, after):
         if after["kind"] == "Table":
-            had = settings.of_spec(before["spec"]) if before else {}
             for setting, is_on in settings.of_spec(after["spec"]).items():
-                if had.get(setting) != is_on:
+                member = settings.MEMBERS[setting]
+                if not before or before["spec"].get(member) != after["spec"].get(member):
                     self.note_wish(cluster, setting, is_on)
         else:
             cluster.has_had_global_table = True
@@ -205,7 +208,6 @@ class Ledger:
     def note_given_up(self, copy):
         """Whoever has deleted a replica has counted on the others. If all are lost, it stays."""
         copy.is_given_up = True
-        self.given_up.append(copy)
         if copy.cluster.is_lost and not copy.may_go:
             for each in self.copies():
                 each.may_go &= list(each.replicas) != [copy.cluster.name]

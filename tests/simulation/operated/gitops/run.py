@@ -52,7 +52,6 @@ class GitOpsRun(run.Run):
 
     async def follow(self):
         """Let people read the conditions, and tools apply what has had to wait."""
-        self.judge.check_statuses()
         self.people.follow_conditions()
         for cluster in self.clusters():
             if cluster.can_catch_up():

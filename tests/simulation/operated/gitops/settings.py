@@ -7,6 +7,12 @@ from simulation.operated.manifests import INDEX, STREAM
 from stator_core.features.operator_api.specs.table_objects import desired_body
 
 TIME_TO_LIVE, AN_INDEX, A_STREAM, A_TAG = SETTINGS = "time to live", "index", "stream", "tag"
+MEMBERS = {
+    TIME_TO_LIVE: "timeToLive",
+    AN_INDEX: "globalSecondaryIndexes",
+    A_STREAM: "streamSpecification",
+    A_TAG: "tags",
+}
 SHARED = (TIME_TO_LIVE, AN_INDEX)  # A change of these spreads to the other replicas.
 TAG = {"key": "team", "value": "ann"}
 REFUSED_TAG = {"key": "owners", "value": "ann, bob"}  # The model lacks the CRD's rule against it.
