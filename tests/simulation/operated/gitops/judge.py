@@ -60,7 +60,7 @@ class Judge:
         while True:
             await asyncio.sleep(LOOK_SECONDS)
             await run.follow()
-            if any(each.may_leave and each.replicas for each in self._ledger.copies()):
+            if any(it.needs_heir or (it.may_leave and it.replicas) for it in self._ledger.copies()):
                 await self._ledger.look()
             if not (flaws := list(self._unfinished())):
                 await self._ledger.look()

@@ -38,6 +38,7 @@ class Copy:
     shown: set[str] = field(default_factory=set)  # at the last rest
     is_gone: bool = False
     may_go: bool = False
+    needs_heir: bool = False  # It may go once it has another replica again.
     may_leave: bool = False
     is_given_up: bool = False
 
@@ -49,8 +50,12 @@ class Copy:
         return not (self.is_gone or self.cluster.is_lost)
 
     @property
+    def is_deleted(self):
+        return self.may_go or self.needs_heir
+
+    @property
     def must_stay(self):
-        return self.exists and not (self.may_go or self.may_leave or self.is_given_up)
+        return self.exists and not (self.is_deleted or self.may_leave or self.is_given_up)
 
     def is_owed_writes_of(self, other):
         is_heir = other in self.heir_of and self.exists and not (self.may_go or self.is_given_up)
@@ -105,14 +110,20 @@ class Ledger:
         for cluster in self._run.clusters():
             await self.look_at(cluster)
         for copy in self.copies():
-            listed = [each for each in self.copies() if each.lists(copy) and copy.lists(each)]
-            for each in copy.met if copy.must_stay else ():
-                promise = "a replica is given up without a word about it"
-                require(copy.lists(each) or not each.must_stay, promise, f"{each} by {copy}")
-            copy.met += [each for each in listed if each not in copy.met]
-            copy.partners += [it for it in self.partners_of(copy) if it not in copy.partners]
-            if set(copy.replicas.values()) == {"DELETING"}:
-                copy.heir_of += [it for it in listed if it not in copy.heir_of]
+            self._see_members(copy)
+
+    def _see_members(self, copy):
+        for each in copy.met if copy.must_stay else ():
+            promise = "a replica is given up without a word about it"
+            require(copy.lists(each) or not each.must_stay, promise, f"{each} by {copy}")
+        listed = [each for each in self.copies() if each.lists(copy) and copy.lists(each)]
+        for joined in [each for each in listed if each not in copy.met]:
+            copy.met.append(joined)
+            copy.may_go |= copy.needs_heir
+            self.note_write(copy, copy.items, [joined])
+        copy.partners += [each for each in self.partners_of(copy) if each not in copy.partners]
+        if set(copy.replicas.values()) == {"DELETING"}:
+            copy.heir_of += [each for each in listed if each not in copy.heir_of]
 
     async def look_at(self, cluster):
         async with self._looking[cluster]:
@@ -210,7 +221,8 @@ class Ledger:
         copy.is_given_up = True
         if copy.cluster.is_lost and not copy.may_go:
             for each in self.copies():
-                each.may_go &= list(each.replicas) != [copy.cluster.name]
+                if each.may_go and list(each.replicas) == [copy.cluster.name]:
+                    each.may_go, each.needs_heir = False, True
 
     def note_kept_only(self, kept):
         self.has_ended_strong_table = True
@@ -220,7 +232,7 @@ class Ledger:
     def note_write(self, copy, items, partners):
         """The manual has clients move before their Region leaves an eventual table."""
         copy.items |= items
-        if partners and (copy.is_strong or not copy.may_leave):
+        if items and partners and (copy.is_strong or not copy.may_leave):
             self.writes.append(Write(frozenset(items), copy, tuple(partners), copy.is_strong))
 
     # A rest.
@@ -236,7 +248,7 @@ class Ledger:
                 self.note_wish(copy.cluster, setting, is_on).changed = alike
             table, global_table = map(copy.cluster.found, ("Table", "GlobalTable"))
             if not (copy.replicas or copy.status == "DELETING" or (table and is_ending(table))):
-                copy.may_go = False
+                copy.may_go = copy.needs_heir = False
             if global_table and is_done(global_table) and is_true(global_table, "Replicating"):
                 copy.may_leave = False
             copy.heir_of = [each for each in copy.heir_of if copy.lists(each)]
