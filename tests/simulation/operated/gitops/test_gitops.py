@@ -1,0 +1,44 @@
+"""Three clusters that follow Git keep every promise, on drawn days and on those that lost data."""
+
+import pytest
+
+from simulation.operated.gitops import steps, stories
+from simulation.operated.gitops.plan import SLOW_LINKS, draw
+from simulation.operated.gitops.run import simulate
+from simulation.product import removed_fixes
+from simulation.product.plan import Plan, Step
+
+SEEDS_IN_CI, SEEDS = 12, 100
+FEATURES = {
+    "table_is_pruned_while_it_is_strong_and_then_kept": ("strong",),
+    "lost_region_is_replaced_while_a_cluster_is_late": ("three replicas",),
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("story", stories.KINDS)
+def test_every_promise_holds_on_a_day_that_once_lost_data(story):
+    plan = Plan(1, (1, 1, 1), FEATURES.get(story, ()), SLOW_LINKS, (Step(story, 1),))
+
+    assert simulate(plan).failure == ""
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "seed",
+    [pytest.param(it, marks=[pytest.mark.thorough] * (it >= SEEDS_IN_CI)) for it in range(SEEDS)],
+)
+def test_every_promise_holds_whenever_a_cluster_gets_a_commit(seed):
+    assert simulate(draw(seed)).failure == ""
+
+
+@pytest.mark.long
+def test_a_seed_repeats_exactly_in_another_process():
+    words = "search", "--first=1", "--seeds=1", "--workers=1", "--journal=log"
+    other = removed_fixes.run_module(removed_fixes.ROOT, *words, simulation="operated.gitops")
+
+    assert simulate(draw(1)).fingerprint in other.stdout
+
+
+def test_the_seeds_have_every_kind_of_step():
+    assert {step.kind for seed in range(SEEDS) for step in draw(seed).steps} == set(steps.KINDS)
