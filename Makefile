@@ -58,7 +58,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help run compiled test-compiled kind kind-down setup packages-by-uv test test-kind test-real-size test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache conformance-client guides faults \
-	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs search simulate differential fuzz mutate \
+	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs search search-gitops simulate differential fuzz mutate \
 	soak bench docs release lock format screenshot profile proto client client-shapes crds version clean
 
 help: ## list the usual targets
@@ -152,6 +152,10 @@ faults: setup # kill -9 under load, damaged files, full disks
 search: setup $(IF_COMPILED) ## simulate the whole product, and shrink what fails (MINUTES=10 COMPILED=0)
 	PYTHONPATH=tests $(BIN)/python -m simulation.product.search $(addprefix --minutes=,$(MINUTES)) \
 		$(addprefix --seeds=,$(SEEDS)) $(addprefix --first=,$(FIRST)) $(if $(IF_COMPILED),--compiled=.compiled) $(OPTIONS)
+
+search-gitops: setup # likewise, three clusters that follow Git, with their operators
+	PYTHONPATH=tests:tests/operator $(BIN)/python -m simulation.operated.gitops.search $(addprefix --minutes=,$(MINUTES)) \
+		$(addprefix --seeds=,$(SEEDS)) $(addprefix --first=,$(FIRST)) $(OPTIONS)
 
 simulate: setup # seeds of the simulations of single protocols: SEEDS=20000 FIRST=0
 	$(BIN)/python tests/simulation/simulate.py --seeds $(or $(SEEDS),20000) --first $(or $(FIRST),0)

@@ -63,18 +63,6 @@ FIXES = {
         ("no own storage", ">drain"),
         ("pools/evidence.py", "or pod.is_to_be_replaced:", "or pod.cut_off_seconds:"),
     ),
-    "interrupted-deletion-changes-policy": _fix(
-        GONE,
-        ("no own storage", "slow restarts", ">delete_by_client", "delete_by_client@1"),
-        ("change_handler.py", "held = {", 'held = {"spec": {"deletionPolicy": "Delete"}, '),
-    ),
-    "refused-deletion-stays-armed": _fix(
-        "does not converge.*Deleting",
-        ("no own storage", ">reinstall"),
-        ("tables/plan.py", "*_retaining(observed), *leaving", "DeleteTable(evidence), *leaving"),
-        ("operator_api/table_specs.py", 'elif present.shown_status == "DELETING":', "else:"),
-        ("operator_api/table_specs.py", "if (is_late or ", "if (False or "),
-    ),
     "trigger-misses-changes-between-streams": _fix(
         "skipped",
         ("no own storage", ">change_stream_under_trigger"),

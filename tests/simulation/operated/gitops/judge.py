@@ -47,9 +47,9 @@ class Judge:
         self._run, self._ledger = run, run.ledger
         self._backups = []
 
-    def note_backup(self, copy, name):
+    def note_backup(self, copy, name, also_owed):
         shown = {each: set(each.shown) for each in self._ledger.copies()}
-        known = bool(copy.replicas), set(copy.items), shown
+        known = bool(copy.replicas), {*copy.items, *also_owed}, shown
         self._backups.append(AskedBackup(copy.cluster, name, copy, *known))
 
     async def rest(self):

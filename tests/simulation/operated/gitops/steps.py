@@ -366,8 +366,8 @@ async def back_up(run, chance):
         create_backup(run, copy)
 
 
-def create_backup(run, copy):
+def create_backup(run, copy, also_owed=()):
     name = f"backup{next(run.numbers)}"
     run.note(f"a person creates {name} of {copy}")
-    run.judge.note_backup(copy, name)
+    run.judge.note_backup(copy, name, also_owed)
     copy.cluster.server.put(manifest("Backup", HOME, name, tableName=TABLE))

@@ -3,6 +3,7 @@
 import asyncio
 
 from simulation.operated.gitops import clients, settings
+from simulation.operated.gitops.cluster import TABLE
 from simulation.operated.gitops.steps import BACKLOG, LOSS_SECONDS, create_backup, until
 from simulation.operated.steps import Kind
 
@@ -131,3 +132,21 @@ async def backup_during_a_fill(run, _chance):
     await until(run, lambda: (copy := run.ledger.copy_in(new)) and copy.replicas)
     run.cut_off(new, 6)
     create_backup(run, run.ledger.copy_in(new))
+
+
+@story
+async def backup_of_a_region_that_is_over_a_day_behind(run, _chance):
+    """It is asked for when the first of the dropped changes have arrived after all."""
+    copy, other = run.ledger.copies()
+    run.cut_off(copy.cluster, 2 * run.plan.limits["backlog_seconds"])
+    for _ in range(4):
+        await clients.write(run, other, BACKLOG)
+    await run.outlast_faults()
+    had = await _count(copy)
+    while await _count(copy) == had:  # noqa: ASYNC110  # Only a request can tell.
+        await asyncio.sleep(0.5)
+    create_backup(run, copy, other.items)
+
+
+async def _count(copy):
+    return (await copy.cluster.call("Scan", TableName=TABLE, Select="COUNT"))["Count"]

@@ -3,7 +3,8 @@
 import pytest
 
 from simulation.operated.gitops import steps, stories
-from simulation.operated.gitops.plan import SLOW_LINKS, draw
+from simulation.operated.gitops.plan import SHORT_DAY, SLOW_LINKS, draw
+from simulation.operated.gitops.removed_fixes import FIXES
 from simulation.operated.gitops.run import simulate
 from simulation.product import removed_fixes
 from simulation.product.plan import Plan, Step
@@ -18,7 +19,8 @@ FEATURES = {
 @pytest.mark.long
 @pytest.mark.parametrize("story", stories.KINDS)
 def test_every_promise_holds_on_a_day_that_once_lost_data(story):
-    plan = Plan(1, (1, 1, 1), FEATURES.get(story, ()), SLOW_LINKS, (Step(story, 1),))
+    limits = SLOW_LINKS | (SHORT_DAY if "day_behind" in story else {})
+    plan = Plan(1, (1, 1, 1), FEATURES.get(story, ()), limits, (Step(story, 1),))
 
     assert simulate(plan).failure == ""
 
@@ -42,3 +44,16 @@ def test_a_seed_repeats_exactly_in_another_process():
 
 def test_the_seeds_have_every_kind_of_step():
     assert {step.kind for seed in range(SEEDS) for step in draw(seed).steps} == set(steps.KINDS)
+
+
+@pytest.mark.parametrize("name", FIXES)
+def test_a_fix_can_still_be_taken_out(name):
+    for path, text in removed_fixes.edited_files(FIXES[name]).items():
+        compile(text, path, "exec")
+
+
+@pytest.mark.long
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", FIXES)
+def test_a_fault_is_found_when_its_fix_is_taken_out(name):
+    assert removed_fixes.find(FIXES[name])
