@@ -23,7 +23,8 @@ FIXES = {
     "waiting-deletion-takes-last-copy": _fix(
         "a table is gone",
         ("no strong", ">lose_region"),
-        ("membership/deletion.py", "loss.since >= asked_at", "False"),
+        ("membership/deletion.py", "all_go and LOST_COPY not in table.marks", "all_go"),
+        ("membership/deletion.py", "if table.replication is None and (", "if False and ("),
     ),
     "leaving-regions-hand-nothing-over": _fix(
         "a write stays",

@@ -297,6 +297,7 @@ async def lose_region(run, chance):
         people.keep_only(_any_copy(run, chance))
     people.commit(f"{cluster} is given up")
     await until(run, lambda: all(cluster.name not in it.replicas for it in ledger.copies()), 40)
+    await until(run, lambda: not any(each.needs_heir for each in ledger.copies()))
     if not any(cluster.name in each.replicas for each in ledger.copies()):
         await _replace(run, chance, cluster)
 
