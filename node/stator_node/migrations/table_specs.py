@@ -38,7 +38,7 @@ def changes(store: ItemStore) -> Iterator[Sequence[Operation]]:
             dropped = {member: request[member] for member in _DROPPED_BY_CRDS if member in request}
             spec["body"] = dropped | spec["body"]
         # Its table was brought to the whole spec. What that omits is no edit, and deletes nothing.
-        spec["edits"] = sorted(parts_of(spec["body"] or {}))
+        spec["edits"] = dict.fromkeys(parts_of(spec["body"] or {}), 0)
         key, record = b"holder/" + name, {"version": 1, "record": holder | {"spec": spec}}
         stored = item_format.encode_record(key, orjson.dumps(record))
         yield [("meta", key, stored), ("meta", b"wanted/" + name, None)]

@@ -111,13 +111,15 @@ def _own_state(own: str, listed: Object, table: Object) -> Condition:
     entry = listed.get(own, {})
     lost_id = entry.get("givenUpTableId") if entry.get("givenUp") else None
     if lost_id and lost_id == table["TableId"] and not table.get("Returned"):
-        return _state(own, False, "GivenUp", "is given up, and its table is on its own")
+        return _state(
+            own, False, "GivenUp", "is given up: its table is on its own once the others act"
+        )
     if own not in listed and not is_member(table):
         return _state(own, False, "NotListed", "is not in spec.regions: add it, or delete this")
     if "Trouble" in table:
         return _troubled(own, table)
     if table["State"] in _PASSING:
-        return _state(own, None, *_PASSING[table["State"]])
+        return _passing(own, table)
     if not table["Regions"]:
         return _state(own, None, "Alone", "is the only Region")
     return _state(own, True, "Active", "")
@@ -133,12 +135,19 @@ def _link_state(link: Object, listed: Object) -> Condition:
     if "Trouble" in link:
         return _troubled(name, link)
     if link["State"] in _PASSING:
-        return _state(name, None, *_PASSING[link["State"]])
+        return _passing(name, link)
     if not link["LinkUp"]:
         return _state(name, None, "NotHeard", "has not answered yet")
     if link.get("LagSeconds", 0) >= LAGGING_SECONDS:
         return _state(name, False, "Lagging", "is over a minute behind")
     return _state(name, True, "Active", "")
+
+
+def _passing(region: str, member: Object) -> Condition:
+    reason, text = _PASSING[member["State"]]
+    if "WaitsFor" in member:
+        text = f"waits for {member['WaitsFor']}, since members join and go one at a time"
+    return _state(region, None, reason, text)
 
 
 def _troubled(region: str, shown: Object) -> Condition:

@@ -22,7 +22,7 @@ ASKED = (
     b'"body":{"TableName":"Music","ResourcePolicy":"{}"}}}'
 )
 RED = Holder("red", "music", "u1", 3, "d", "id", [], deletes=1)
-MUSIC = TableSpec("u1", 4, {"TableName": "Music"}, edits=["TableName:"])
+MUSIC = TableSpec("u1", 4, {"TableName": "Music"}, edits={"TableName:": 0})
 
 
 def migrated(records, writes_before_a_crash):

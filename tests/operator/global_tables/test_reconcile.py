@@ -146,7 +146,9 @@ def test_a_source_is_given_up_during_a_fill_only_when_the_object_accepts_the_los
         await regions.until("LossNotAccepted", "Unreachable")
         assert "acceptLoss" in event_text(eu, "LossNotAccepted")
 
-        await regions.apply("Incomplete", "OnlyFullCopy", whole=without(us, acceptLoss=US))
+        await regions.apply("Incomplete", "GivenUp", whole=without(us, acceptLoss=US))
+        regions.is_cut = False
+        await regions.until("Incomplete", "OnlyFullCopy")
         assert "dismiss-loss" in event_text(eu, "Incomplete")
         assert "Keep it" in event_text(us, "OnlyFullCopy")
 

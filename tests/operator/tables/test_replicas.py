@@ -140,3 +140,40 @@ def test_a_deleted_table_object_never_takes_what_has_become_the_last_copy(is_ope
         assert f"separated from {US}" in event(eu, "TableRetained")
 
     play_regions(scene)
+
+
+def test_a_late_commit_is_withheld_also_where_the_time_to_live_never_was_on():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        regions.is_cut = True
+        for is_on in (True, False):
+            await switch_expiry(eu, is_on)
+        regions.is_cut = False
+        await asyncio.sleep(5)
+
+        edit(us, **expiry())
+
+        assert await look(us) == await look(us) == "ChangesWithheld"
+        assert music(eu).expires_by is None
+
+    play_regions(scene)
+
+
+def test_an_edit_that_has_waited_for_a_fill_does_not_undo_a_later_change():
+    async def scene(regions, eu, us):
+        await write(eu, "Nina")
+        regions.carries_items = False
+        await regions.apply("Joining", "Joining")
+        await asyncio.sleep(3)
+        for kept in (us, eu):
+            edit(kept, **expiry())
+            await look(kept)
+        await switch_expiry(eu, False)
+
+        regions.carries_items = True
+        await us.until(lambda: "timeToLive" not in us.object()["spec"])
+        await asyncio.sleep(3)
+
+        assert (music(eu).expires_by, music(us).expires_by) == (None, None)
+
+    play_regions(scene)

@@ -27,7 +27,7 @@ Facts = dict[str, list[Any]]
 VERSION_MAX = 2**62
 TYPES: dict[str, type] = {
     **dict.fromkeys(("form", "index", "strong"), dict),
-    **dict.fromkeys(("ends", "expired_by", "behind"), list),
+    **dict.fromkeys(("ends", "expired_by", "behind", "group"), list),
     **dict.fromkeys(("mode", "class", "key", "expires_by", "incomplete"), str),
     **dict.fromkeys(("compared", "legacy", "read", "write", "max_read", "max_write"), int),
 }

@@ -2,8 +2,8 @@
 
     behind:TO:FROM   member FROM has dropped the changes that waited for member TO: a `Dropped`
 
-FROM ends that fact when the round that replaces the changes is over. If FROM has gone, the first
-other member whose next round is over does. Ordinary lag is no lack: no replica knows of its own.
+FROM ends that fact when the round that replaces the changes is over. If FROM has gone, a member
+that was not behind it does, by its next round. Ordinary lag is no lack: no replica knows its own.
 
 Present lacks follow from the descriptor. It keeps those that have ended for as long as a restore
 can go back. The archive has copies of it, so a backup or a window can be judged without its pool.
@@ -86,6 +86,14 @@ def put_dropped(
     agreement: Agreement, receiver: Member, sender: Member, backlog: Dropped | None, now: float
 ) -> None:
     agreement.put(_name(receiver, sender), list(backlog) if backlog else None, now)
+
+
+def inherit(agreement: Agreement, source: Member, now: float) -> None:
+    """Note that this member lacks what its source lacks, until the sender's own round is over."""
+    for sender in agreement.everyone():
+        backlog = dropped(agreement, source, sender)
+        if backlog and _name(agreement.me, sender) not in agreement.facts:
+            put_dropped(agreement, agreement.me, sender, backlog, now)
 
 
 def owed(agreement: Agreement, receiver: Member) -> dict[Member, Dropped]:

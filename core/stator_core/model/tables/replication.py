@@ -26,6 +26,7 @@ MarkKind = Literal[
     "Separated",
     "Forgotten",
     "Parted",
+    "Returned",
     "Restored",
 ]
 

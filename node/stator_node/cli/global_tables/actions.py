@@ -64,9 +64,19 @@ def _status(answer: Json) -> str:
     ]
     if logs:
         text = f"{text.rstrip()}\n\n{table_text('STRONG LEADER WITNESS KEPT', logs)}"
+    if waits := list(_waits(answer)):
+        text = "\n".join([text.rstrip(), "", *waits])
     if evacuated := {each for it in answer["Tables"] for each in it.get("EvacuatedRegions", ())}:
         text = f"{text.rstrip()}\n\nEvacuated: {', '.join(sorted(evacuated))}"
     return text or f"{answer['Region']} has no global table."
+
+
+def _waits(answer: Json) -> Iterator[str]:
+    for table in answer["Tables"]:
+        for member in (table, *table["Regions"]):
+            if first := member.get("WaitsFor"):
+                where = f"{table['TableName']} in {member.get('Name', answer['Region'])}"
+                yield f"{where} waits for {first}, since members join and go one at a time."
 
 
 def troubles(answer: Json) -> Iterator[str]:

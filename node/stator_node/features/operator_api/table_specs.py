@@ -359,10 +359,11 @@ class TableSpecs:
         if self._scaling is not None:
             self._scaling.want(desired)
         spec, holder = self._wanted[present.name], self.holders.get(present.name)
-        left = edits.to_change(desired, present, spec.edits, holder.withheld)
-        if present.shown_status != "CREATING" and not left.issuperset(spec.edits):
-            self._write(present.name, replace(spec, edits=sorted(left & set(spec.edits))), holder)
-        return table_steps.next_step(self._unscaled(desired), present, left)
+        left = edits.remaining(desired, present, spec.edits)
+        if present.shown_status != "CREATING" and left != spec.edits:
+            self._write(present.name, replace(spec, edits=left), holder)
+        changed = edits.to_change(desired, present, left, holder.withheld)
+        return table_steps.next_step(self._unscaled(desired), present, changed)
 
     def _unscaled(self, desired: DesiredTable) -> DesiredTable:
         return desired if self._scaling is None else self._scaling.rest_of(desired)
@@ -464,7 +465,7 @@ class TableSpecs:
             self._note_deletion(spec, self._catalog.tables[name], is_final=True)
         else:
             changed = parts.changed_parts(before, after)
-            edited = [part for part in spec.edits if part not in changed]
+            edited = {part: version for part, version in spec.edits.items() if part not in changed}
             withheld = [loss for loss in holder.withheld if losses.part_of(loss) not in changed]
             if (len(edited), len(withheld)) != (len(spec.edits), len(holder.withheld)):
                 self._write(name, replace(spec, edits=edited), replace(holder, withheld=withheld))
@@ -473,7 +474,7 @@ class TableSpecs:
     def _note_deletion(self, spec: TableSpec, table: Table, *, is_final: bool) -> None:
         holder = replace(self.holders.get(table.name), uid=spec.uid, table_id=table.table_id)
         holder = replace(holder, deleted_at=self._clock.now(), is_final=is_final)
-        self._write(table.name, replace(spec, body=None, deleting=True, edits=[]), holder)
+        self._write(table.name, replace(spec, body=None, deleting=True, edits={}), holder)
 
     def _write(self, name: str, wanted: TableSpec, holder: Holder) -> None:
         self.holders.save_with(name, holder, wanted)

@@ -44,6 +44,7 @@ def noted(table: Table, agreement: Agreement, was: State, now: float) -> Table:
     request that accepts it, because that request may have gone to another Region.
     """
     me = agreement.me
+    _note_dropped_backlogs(agreement, now)
     if was is State.FILLING and me.state not in (State.FILLED, State.ACTIVE):
         source = agreement.member(me.source).region
         if me.state > State.ACTIVE:
@@ -64,6 +65,21 @@ def noted(table: Table, agreement: Agreement, was: State, now: float) -> Table:
         table = marked(table, ONLY_FULL_COPY, None)
     lost = agreement.get(_FACT)
     return marked(table, INCOMPLETE, Mark(lost, agreement.version(_FACT) / 1000) if lost else None)
+
+
+def _note_dropped_backlogs(agreement: Agreement, now: float) -> None:
+    """Pass a source's lack on to its new replica, and make one that nobody can end a loss."""
+    me = agreement.me
+    if me.state is State.FILLING and me.source:
+        lacking.inherit(agreement, agreement.member(me.source), now)
+    full = [member for member in (me, *agreement.others()) if is_full(agreement, member)]
+    for sender in agreement.everyone():
+        if sender.state is not State.GONE or not lacking.dropped(agreement, me, sender):
+            continue
+        if all(lacking.dropped(agreement, member, sender) for member in full):
+            agreement.put(_FACT, agreement.get(_FACT) or sender.region, now)
+            for member in (me, *agreement.others()):
+                lacking.put_dropped(agreement, member, sender, None, now)
 
 
 def given_up(table: Table, before: Agreement, after: Agreement, now: float) -> Table:

@@ -1,9 +1,9 @@
 """How replicas join and leave, and the descriptor that follows from their agreement.
 
-Invariants: only a member in DELETING loses its data, and only if `deletion.py` allows it; a replica
-that begins empty serves no client until it is filled; one that leaves or is deleted offers all that
-it holds once more, and goes when every peer has it. If no full member stays, it also waits for the
-others' last rounds.
+Invariants: a member joins or goes only in its turn (`turns.py`); only a member in DELETING loses
+its data, and only if `deletion.py` allows it; a replica that begins empty serves no client until it
+is full; one that leaves or is deleted offers all that it holds once more, and goes when every peer
+has it. If no member stays, one that leaves also waits for the others' last rounds.
 """
 
 from __future__ import annotations
@@ -18,15 +18,17 @@ from stator_core.features.global_tables.membership import (
     deletion,
     incomplete,
     repair_rounds,
+    turns,
 )
 from stator_core.model.replicas import settings, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import NOT_DELETED, ONLY_FULL_COPY, marked
+from stator_core.model.replicas.marks import NOT_DELETED, ONLY_FULL_COPY, RETURNED, marked
 from stator_core.model.tables.description import DAY_SECONDS, next_stream_label
 from stator_core.model.tables.replication import (
     NO_MORE,
     PARTED_ALONE,
     PARTED_BY_LEAVING,
+    Mark,
     Peer,
     Replication,
     region_number,
@@ -83,10 +85,13 @@ def advance(
     me, partners = agreement.me, agreement.partners()
     lacks_index = any(index.backfilling is not None for index in table.global_indexes)
     if me.state is State.FILLING and table.status == "ACTIVE" and not lacks_index:
-        sources = [member.key for member in partners if member.key == me.source]
-        sources = sources or [member.key for member in partners]
-        has_items = all(key in received for key in sources)
-        if has_items and (begins_empty(agreement) or all(key in delivered for key in sources)):
+        everyone = [member.key for member in partners]
+        if begins_empty(agreement):
+            sources = [me.source] if me.source in everyone else everyone
+            is_done = all(key in received for key in sources)
+        else:
+            is_done = all(key in received and key in delivered for key in everyone)
+        if is_done:
             agreement.move(me.key, State.FILLED)
     elif me.state is State.FILLED and table.status == "ACTIVE":
         agreement.move(me.key, State.ACTIVE)
@@ -99,23 +104,12 @@ def advance(
 
 def _may_go(agreement: Agreement, received: Container[str], delivered: Container[str]) -> bool:
     """Return whether this member, which leaves or is deleted, has nothing more to give or take."""
-    if not all(member.key in delivered for member in agreement.partners()):
+    me, partners = agreement.me, agreement.partners()
+    if not turns.has_turn(agreement, me) or any(member.key not in delivered for member in partners):
         return False
-    if any(member.state <= State.ACTIVE for member in incomplete.full_others(agreement)):
-        return True  # That one takes what the others have to give, and fills the new ones.
-    me = agreement.me
-    is_deleted = me.state is State.DELETING
-    for member in agreement.partners():
-        # A replica that loses its last source while it is FILLING counts as incomplete.
-        if member.state is State.FILLING:
-            return False
-        # One that is deleted goes only in favour of a member, so it goes first.
-        if member.state is State.DELETING and not is_deleted:
-            return False
-        if member.state >= State.LEAVING and member.key not in received:
-            return False
-    invited = (member for member in agreement.others() if member.state is State.INVITED)
-    return not (is_deleted and any(member.source == me.key for member in invited))
+    if me.state is State.DELETING or any(member.state is State.ACTIVE for member in partners):
+        return True
+    return all(member.key in received for member in partners)
 
 
 def accept_merge(agreement: Agreement, member: Member, now: float) -> None:
@@ -137,6 +131,28 @@ def begins_empty(agreement: Agreement) -> bool:
     return me.is_made if agreement.is_strong else bool(me.source) and not is_merged(agreement)
 
 
+def note_return(agreement: Agreement, member: Member, now: float) -> None:
+    agreement.put(f"returned:{member.key}", True, now)
+
+
+def has_returned(agreement: Agreement, member: Member) -> bool:
+    """Return whether this member's table was once given up, and a person has merged it since."""
+    return agreement.get(f"returned:{member.key}") is True
+
+
+def _is_unfilled(agreement: Agreement) -> bool:
+    return begins_empty(agreement) and not incomplete.is_full(agreement, agreement.me)
+
+
+def _with_return(table: Table, agreement: Agreement, now: float) -> Table:
+    """Remember for good that a given-up table is a replica again, and tell every agreement."""
+    if table.parted == GIVEN_UP:
+        table = marked(table, RETURNED, Mark(agreement.me.region, now))
+    if RETURNED in table.marks:
+        note_return(agreement, agreement.me, now)
+    return table
+
+
 def described(
     table: Table, agreement: Agreement, endpoints: Mapping[str, str], now: float, why: str = ALONE
 ) -> Table:
@@ -153,6 +169,8 @@ def described(
         time_to_live.note_history(before, agreement, now)
     if me.state is State.GONE or not agreement.others():
         return _parted(table, before or agreement, agreement, now, why)
+    turns.give_turn(agreement)
+    table = _with_return(table, agreement, now)
     if agreement.partners():
         table = marked(table, NOT_DELETED, None)
     table = with_stream(table, now)
@@ -166,14 +184,13 @@ def described(
         # Its first round had only some items, and another new replica may yet lose its source.
         due |= {each.region for each in agreement.partners() if each.state is State.FILLING}
     peers = [repair_rounds.begun(each, now) if each.region in due else each for each in peers]
-    is_unfilled = begins_empty(agreement) and me.state < State.FILLED
     replication = Replication(
         me.region,
         tuple(peers),
         repair_rounds.forgets_before(agreement, now),
         agreement.stored(),
         status=table_status(agreement),
-        is_closed=me.state is State.DELETING or is_unfilled,
+        is_closed=me.state is State.DELETING or _is_unfilled(agreement),
         shown=shown_members(agreement),
     )
     return table.changed(replication=replication, parted=ALONE if peers else table.parted)
@@ -231,7 +248,7 @@ def table_status(agreement: Agreement) -> str | None:
     me = agreement.me
     if me.state is State.DELETING:
         return "DELETING"
-    if begins_empty(agreement) and me.state < State.ACTIVE:
+    if _is_unfilled(agreement) or (begins_empty(agreement) and me.state is State.FILLED):
         return "CREATING"
     fills = any(it.source == me.key and it.state < State.ACTIVE for it in agreement.others())
     return "UPDATING" if fills or me.state is not State.ACTIVE else None

@@ -1,16 +1,18 @@
 """Gives members up, for a command, an UpdateTable and a GlobalTable alike.
 
-    returned:KEY   this member's table had been given up, and a person has merged it since
+    spared:KEY   a GlobalTable was refused to give this member up, and is not tried again as it is
 
 A command means the members that a Region has now. A GlobalTable is repeated for ever, and may be
 read late, so it means only the member whose TableId it names, and gives that table up only once.
+Only a survivor gives a member up, since only it can tell what would be lost.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from stator_core.features.global_tables.membership import deletion, incomplete, strong
+from stator_core.features.global_tables.membership import deletion, incomplete, strong, turns
+from stator_core.features.global_tables.membership.membership import has_returned
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 
@@ -28,14 +30,6 @@ def named(agreement: Agreement, table_ids: Mapping[str, str | None]) -> list[Mem
     ]
 
 
-def note_return(agreement: Agreement, member: Member, now: float) -> None:
-    agreement.put(f"returned:{member.key}", True, now)
-
-
-def has_returned(agreement: Agreement, member: Member) -> bool:
-    return agreement.get(f"returned:{member.key}") is True
-
-
 def needs_acceptance(
     agreement: Agreement, lost: Collection[Member], accepted: Collection[Member]
 ) -> bool:
@@ -47,6 +41,18 @@ def needs_acceptance(
     return is_loss and not incomplete.loses_items(agreement, regions_of(accepted))
 
 
+def refuses(
+    agreement: Agreement, lost: Collection[Member], accepted: Collection[Member], now: float
+) -> bool:
+    """Return whether a GlobalTable must accept a loss. Once it must, waiting does not end that."""
+    unaccepted = [member for member in lost if member not in accepted]
+    if needs_acceptance(agreement, lost, accepted):
+        for member in unaccepted:
+            if incomplete.is_full(agreement, member):
+                agreement.put(f"spared:{member.key}", True, now)
+    return any(agreement.get(f"spared:{member.key}") for member in unaccepted)
+
+
 def give_up(table: Table, agreement: Agreement, lost: Collection[Member], now: float) -> Table:
     """Go on without these members, and return the table. That never lets its deletion through.
 
@@ -55,8 +61,9 @@ def give_up(table: Table, agreement: Agreement, lost: Collection[Member], now: f
     if not agreement.is_strong:
         for member in lost:
             agreement.move(member.key, State.GONE)
-        others = (member for member in lost if member.key != agreement.own)
-        return deletion.without_copies(table, others, now)
+        if lost:
+            turns.begin_group(agreement)
+        return deletion.without_copies(table, lost, now)
     if strong.is_last(agreement, regions_of(lost)):
         return strong.alone(table, agreement, regions_of(lost), now)
     strong.end(agreement, regions_of(lost), now)

@@ -9,7 +9,7 @@ Where spec and table differ in any other part, the table is right, and the objec
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from itertools import count
 from typing import Final, NamedTuple
 
@@ -28,7 +28,7 @@ _STANDING: Final = (parts.RECOVERY, f"{settings.WARM}:")
 
 
 class Judged(NamedTuple):
-    edits: list[str]  # parts
+    edits: dict[str, int]  # by part: the version of what the Regions had agreed on as it arrived
     withheld: list[str]  # losses
 
 
@@ -42,9 +42,9 @@ def judge(
 ) -> Judged:
     """Find the edits of a spec that follows `known`. `desired` is its parsed `body`."""
     if table is None:
-        return Judged(sorted(parts.parts_of(body)), [])
+        return Judged(dict.fromkeys(parts.parts_of(body), 0), [])
     if claim.origin is Origin.MIRRORED:
-        return Judged([], [])
+        return Judged({}, [])
     if known and known.body and holder.table_id in ("", table.table_id):
         changed = parts.changed_parts(known.body, body, claim.mirrored)
         waiting = {*known.edits, *map(losses.part_of, holder.withheld)} - claim.mirrored.keys()
@@ -52,9 +52,11 @@ def judge(
     else:
         changed = {*parts.parts_of(body), *parts.parts_of(body_of(table))}
         waiting, is_asked = set(), False
-    edits = changed | waiting
+    earlier = known.edits if known else {}
+    edits = {part: _agreed_version(part, table) for part in sorted(changed | waiting)}
+    edits |= {part: earlier[part] for part in earlier.keys() & waiting - changed}
     if claim.origin is Origin.CONFIRMED:
-        return Judged(sorted(edits), [])
+        return Judged(edits, [])
     is_restored = bool(table.replaces or (holder.name and not holder.uid))
     is_restored = is_restored or losses.EXPIRY in holder.withheld
     withheld = [
@@ -66,7 +68,19 @@ def judge(
         )
     ]
     withheld += _withheld_safeguards(desired, claim, holder, table, changed, edits)
-    return Judged(sorted(edits - set(map(losses.part_of, withheld))), withheld)
+    for loss in withheld:
+        edits.pop(losses.part_of(loss), None)
+    return Judged(edits, withheld)
+
+
+def remaining(desired: DesiredTable, table: Table, edits: Mapping[str, int]) -> dict[str, int]:
+    """Return the edits that the table lacks, and that no other Region has overtaken."""
+    differing = differences(desired, table)
+    return {
+        part: version
+        for part, version in edits.items()
+        if part in differing and not _is_set_otherwise(part, desired, table, since=version)
+    }
 
 
 def to_change(
@@ -109,7 +123,7 @@ def final_settings(desired: DesiredTable, part: str) -> Settings:
     if kind != parts.INDEX:
         return {}
     final = settings_of(desired.create.table(count(), "", 0.0, "", ""))
-    names = (f"{setting}:{name}" for setting in ("index", "vector", *UNITS))
+    names = *_facts_of(part), *(f"{units}:{name}" for units in UNITS)
     return {setting: final.get(setting) for setting in names}
 
 
@@ -122,16 +136,34 @@ def _undoes_another_region(loss: str, desired: DesiredTable, table: Table) -> bo
 
     Clusters get a commit at different times, so the spec may be the older of the two.
     """
+    agreement = Agreement.of(table)
+    since = agreement.me.added if agreement else 0
+    return _is_set_otherwise(losses.part_of(loss), desired, table, since=since)
+
+
+def _is_set_otherwise(part: str, desired: DesiredTable, table: Table, *, since: int) -> bool:
+    """Return whether another member has given this part another value, after that version."""
     if (agreement := Agreement.of(table)) is None:
         return False
-    others = {member.key for member in agreement.others()}
+    final = final_settings(desired, part)
     return any(
-        agreement.facts[name][1] in others
-        for name, value in final_settings(desired, losses.part_of(loss)).items()
-        if agreement.version(name) > agreement.me.added
-        and value != agreement.get(name)
-        and name.partition(":")[0] not in UNITS
+        agreement.facts[name][1] != agreement.own and agreement.get(name) != final[name]
+        for name in _facts_of(part)
+        if agreement.version(name) > since
     )
+
+
+def _agreed_version(part: str, table: Table) -> int:
+    agreement = Agreement.of(table)
+    return max(map(agreement.version, _facts_of(part)), default=0) if agreement else 0
+
+
+def _facts_of(part: str) -> list[str]:
+    """Name the agreement's facts for a part whose change can cost data."""
+    kind, _, name = part.partition(":")
+    if kind == parts.INDEX:
+        return [f"index:{name}", f"vector:{name}"]
+    return [time_to_live.SETTING] if part == parts.TIME_TO_LIVE else []
 
 
 def _withheld_safeguards(
@@ -140,7 +172,7 @@ def _withheld_safeguards(
     holder: Holder,
     table: Table,
     changed: set[str],
-    edits: set[str],
+    edits: Collection[str],
 ) -> list[str]:
     """Return what an old copy may not change, until a person edits that very part."""
     found = [

@@ -42,7 +42,7 @@ class TableSpec(Record):
     generation: int
     body: Members | None
     deleting: bool = False  # The table's deletion has been judged, and is not tried again.
-    edits: list[str] = field(default_factory=list)  # see `edits.py`
+    edits: dict[str, int] = field(default_factory=dict)  # see `edits.py`
 
 
 class Origin(StrEnum):

@@ -11,6 +11,7 @@ from typing import Final
 from stator_core.features.operator_api.specs import parts
 from stator_core.features.operator_api.specs.desired_table import DesiredTable, body_of, parse
 from stator_core.features.operator_api.specs.table_steps import differences, dropped_indexes
+from stator_core.model.replicas.time_to_live import setting_version
 from stator_core.model.tables.table import Table
 
 # These texts are stored, and each completes "the spec would".
@@ -48,7 +49,7 @@ def losses(desired: DesiredTable, table: Table, *, is_restored: bool = False) ->
         found.append(STREAM)
     if desired.recovery_days is not None and desired.recovery_days < table.recovery_days:
         found.append(HISTORY)
-    had_one = is_restored or table.time_to_live is not None
+    had_one = is_restored or table.time_to_live is not None or setting_version(table)
     if had_one and desired.expires_by not in (None, table.expires_by):
         found.append(EXPIRY)
     return found

@@ -111,13 +111,23 @@ def not_replicated(region: str) -> Problem:
     )
 
 
-def loss(name: str, region: str, how_to_accept: str) -> Problem:
+def loss(name: str, region: str) -> Problem:
     """Explain why the last full replica is not given up."""
     return Problem(
         "LossNotAccepted",
         f"Table {name} in {region} is still being filled, and no full replica would remain. The "
         "items that have not arrived would be lost. Wait for the source if it may return. To go on "
-        f"with an incomplete table, {how_to_accept}",
+        "with an incomplete table, add --accept-loss.",
+    )
+
+
+def spared(name: str) -> Problem:
+    """Explain why a GlobalTable's `givenUp` does nothing."""
+    return Problem(
+        "LossNotAccepted",
+        f"givenUp came while table {name} was being filled, and no full replica would have "
+        "remained. If the source may return, remove givenUp and wait. To give it up all the same, "
+        "and lose the items that have not arrived, set acceptLoss next to each givenUp",
     )
 
 

@@ -18,6 +18,7 @@ from stator_core.features.global_tables.membership import (
     incomplete,
     membership,
     repair_rounds,
+    turns,
 )
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.features.operator_api.specs.table_steps import Step
@@ -121,7 +122,11 @@ class Controller:
         has_moved = any(
             it.endpoint != context.endpoints.get(it.region, it.endpoint) for it in peers
         )
-        if has_moved or desired != (present.peers, present.agreed, present.forgets_before):
+        if (
+            has_moved
+            or turns.owner(agreement) is None
+            or desired != (present.peers, present.agreed, present.forgets_before)
+        ):
             context.save(with_peers(table, peers), agreement, why)
         for link in beginning:  # Only now, because a round that could not be saved is still due.
             link.occasion = occasion
@@ -146,11 +151,15 @@ class Controller:
     def _end_dropped(self, agreement: Agreement, member: Member) -> bool:
         """End the dropped backlogs that a completed round has replaced. Return whether any were.
 
-        That of a member which has gone needs a full replica's round from after its going.
+        That of a member which has gone needs a later round, by a replica that has those changes.
         """
         me, link = agreement.me, self._context.links[member.key]
         stands_in = incomplete.is_full(agreement, me) and link.occasion == self._occasion(agreement)
-        senders = [each for each in lacking.owed(agreement, member) if each == me or stands_in]
+        senders = [
+            sender
+            for sender in lacking.owed(agreement, member)
+            if sender == me or (stands_in and not lacking.dropped(agreement, me, sender))
+        ]
         for sender in senders:
             lacking.put_dropped(agreement, member, sender, None, self._context.clock.now())
         return bool(senders)

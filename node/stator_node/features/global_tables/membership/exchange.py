@@ -5,8 +5,8 @@
               "keyless"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
               "invites", "owner", "drained"}
-    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason",
-              "deleted", "namesake"}
+    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "deleted",
+              "namesake"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
 late or repeated. Invariants: nothing is believed of a member that was given up; an absent member
@@ -24,6 +24,7 @@ from stator_core.features.global_tables.membership import (
     repair_rounds,
     separation,
     strong,
+    turns,
 )
 from stator_core.json_types import Members
 from stator_core.model.replicas import memberships, settings
@@ -115,13 +116,16 @@ class Exchange:
             # An invitation goes first, since it has to end one way or the other.
             for member in sorted(agreement.others(), key=lambda each: -each.state):
                 is_ours = member.state > State.INVITED or (
-                    may_invite and member.source == agreement.own
+                    may_invite
+                    and member.source == agreement.own
+                    and turns.has_turn(agreement, member)
                 )
                 if member.region == region and (is_ours or asks_all):
                     messages[table.name] = self._message(table, agreement, member)
             await asyncio.sleep(0)
         began = context.clock.monotonic()
-        own = {name: context.tables[name].table_id for name in names if name in context.tables}
+        tables = filter(None, map(context.tables.get, names))
+        own = {table.name: joining.summary_of(table).revocable_id for table in tables}
         answer = await context.ask(region, {"tables": messages, "look": names, "own": own})
         try:
             self._note(region, contact, answer, began)
@@ -179,9 +183,11 @@ class Exchange:
             agreement.merge(word["facts"])
             invitation = name, agreement, word["invites"], word.get("owner")
             merged = self._specs.merged(name)
+            if joining.is_listed(agreement) and region not in self._specs.regions(name):
+                return {"end": "refused", "why": "No GlobalTable asks for this replica any more"}
             try:
                 if problem := joining.accept(self._context, *invitation, items, merged):
-                    return {"end": "later", "why": problem.message, "reason": problem.reason}
+                    return {"end": "later", "why": problem.message}
             except DynamoDBError as error:
                 return {"end": "refused" if error.http_status < 500 else "later", "why": str(error)}
         if found := self._context.replica(name, word["to"]):
@@ -256,8 +262,7 @@ class Exchange:
             has_namesake = word.get("namesake") is True
             link.trouble = advice.replica_missing(table, region, has_namesake=has_namesake)
         elif end == "later":
-            has_items = word.get("reason") == advice.HAS_ITEMS
-            link.trouble = Problem(advice.HAS_ITEMS if has_items else "NotReady", str(why))
+            link.trouble = Problem("NotReady", str(why))
 
     def _take(self, region: str, table: Table, before: Agreement, word: Members) -> None:
         context, key, merged = self._context, word["from"], Agreement(before.own, before.facts)

@@ -1,6 +1,6 @@
 """Adds a replica in a Region: a member inspects the table there, and invites that Region.
 
-The invitation is a fact of the inviter's agreement, so it is repeated until it is answered. The
+The invitation is a fact of the inviter's agreement, and is repeated once it has the turn. The
 invited Region makes the table, or joins with the one that it has. It makes a table only once, even
 if its answer is lost and the table is deleted. A Region remembers a deleted table as long as its
 stream, so an invitation to make a table is repeated no longer than that.
@@ -28,7 +28,7 @@ from stator_core.json_types import Members
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
-from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY
+from stator_core.model.replicas.marks import INCOMPLETE, ONLY_FULL_COPY, RETURNED
 from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.table import Table, TimeToLive
@@ -61,6 +61,7 @@ class TableSummary(NamedTuple):
     likeness: Members
     has_items: bool | None = None  # None if it was not read
     mark: str = ""  # see `replicas/marks.py`
+    revocable_id: str = ""  # its TableId, unless no GlobalTable can give it up any more
 
 
 def summary_of(table: Table) -> TableSummary:
@@ -73,6 +74,7 @@ def summary_of(table: Table) -> TableSummary:
         {each.region: each.table_id for each in members},
         settings.likeness_of(table),
         mark=next((kind for kind in (ONLY_FULL_COPY, INCOMPLETE) if table.marks.get(kind)), ""),
+        revocable_id="" if RETURNED in table.marks else table.table_id,
     )
 
 
@@ -109,8 +111,9 @@ def read_summary(encoded: Members | None) -> TableSummary | None:
     look = TableSummary(
         **{name: it for name, it in encoded.items() if name in TableSummary._fields}
     )
-    *kinds, items, mark = map(type, look)
-    if [*kinds, mark] != [str, bool, str, dict, dict, str] or items not in (bool, type(None)):
+    expected = [str, bool, str, dict, dict, str, str]
+    *kinds, items, mark, revocable_id = map(type, look)
+    if [*kinds, mark, revocable_id] != expected or items not in (bool, type(None)):
         raise ValueError("no table")
     return look
 
@@ -191,6 +194,15 @@ def invite(
     membership.invite(agreement, member)
     context.dropped.pop(agreement.me.table_id, None)
     return member
+
+
+def note_listed(agreement: Agreement, member: Member, now: float) -> None:
+    """Note that this invitation holds only while a GlobalTable of its Region asks for it."""
+    agreement.put(f"listed:{member.key}", True, now)
+
+
+def is_listed(agreement: Agreement) -> bool:
+    return agreement.get(f"listed:{agreement.own}") is True
 
 
 def is_invited_from_here(agreement: Agreement, member: Member, now: float) -> bool:
@@ -290,6 +302,8 @@ def accept(
         summary = summary_with_items(table, found)
         problem = items_obstacle(summary, context.region, merged)
         if problem and not (merges or agreement.is_strong):  # A strong table makes its own check.
+            if problem.reason == advice.HAS_ITEMS:  # It would keep its turn for ever.
+                raise ValidationException(problem.message)
             return problem
         if summary.has_items and table.table_id in merged:
             membership.accept_merge(agreement, me, context.clock.now())

@@ -165,21 +165,17 @@ class ReplicaChanges:
                 f"{region} has no table {name}. Add the replica with UpdateTable"
             )
         agreement = context.agreement(table)
-        member = agreement.in_region(region)
-        if member is None:
-            check_at_rest(table)
-            if problem := joining.obstacle(settings.likeness_of(table), there, region, merges=True):
-                raise ValidationException(problem.message)
-            member = joining.invite(context, table, agreement, region, there)
-        elif table.strong or (member.state, member.table_id) != (State.INVITED, there.table_id):
+        if agreement.in_region(region):
             raise ValidationException(
                 f"Table {name} already has a replica in {region}. If that is lost, give it up first"
             )
+        check_at_rest(table)
+        if problem := joining.obstacle(settings.likeness_of(table), there, region, merges=True):
+            raise ValidationException(problem.message)
+        member = joining.invite(context, table, agreement, region, there)
         membership.accept_merge(agreement, member, context.clock.now())
         if there.parted == membership.GIVEN_UP:
-            removal.note_return(agreement, member, context.clock.now())
-        if table.replication is None and table.parted == membership.GIVEN_UP:
-            removal.note_return(agreement, agreement.me, context.clock.now())
+            membership.note_return(agreement, member, context.clock.now())
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:

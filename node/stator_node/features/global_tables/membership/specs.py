@@ -102,7 +102,7 @@ class GlobalTableSpecs:
         if region not in self.missing(name):
             return
         spec = self._specs[name]
-        if there is not None and not self.wants(name, region, there.table_id):
+        if there is not None and not self.wants(name, region, there.revocable_id):
             there = None
         # A table that has, or has outlived, other replicas goes first even before its spec arrives.
         is_survivor = there is not None and (bool(there.members) or there.parted == ALONE)
@@ -143,7 +143,8 @@ class GlobalTableSpecs:
         )
         if here.is_ready and (here.members or is_first):
             agreement = context.agreement(table)
-            joining.invite(context, table, agreement, region, there)
+            member = joining.invite(context, table, agreement, region, there)
+            joining.note_listed(agreement, member, context.clock.now())
             context.save(table, agreement)
         return None
 

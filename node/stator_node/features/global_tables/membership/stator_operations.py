@@ -151,7 +151,7 @@ class StatorOperations:
 def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
     given_up, lost = [body["RegionName"]], removal.in_region(agreement, body["RegionName"])
     if removal.needs_acceptance(agreement, lost, lost if body.get("AcceptLoss") else ()):
-        refusal = advice.loss(table.name, agreement.me.region, "add --accept-loss.")
+        refusal = advice.loss(table.name, agreement.me.region)
         raise ValidationException(refusal.message)
     if not table.strong:
         return

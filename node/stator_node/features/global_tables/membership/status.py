@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stator_core.features.global_tables import region_health
-from stator_core.features.global_tables.membership import removal
+from stator_core.features.global_tables.membership import membership, turns
 from stator_core.json_types import Members
 from stator_core.model.replicas import lacking, settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -126,8 +126,13 @@ def _behind(table: Table) -> Problem | None:
 
 
 def _identity(agreement: Agreement, member: Member) -> Members:
-    returned = {"Returned": True} if removal.has_returned(agreement, member) else {}
-    return {"TableId": member.table_id, **returned}
+    shown: Members = {"TableId": member.table_id}
+    if membership.has_returned(agreement, member):
+        shown["Returned"] = True
+    first = turns.changing(agreement) or turns.owner(agreement)
+    if first and turns.is_waiting(agreement, member):
+        shown["WaitsFor"] = first.region
+    return shown
 
 
 def _stalled(link: Link) -> Problem | None:

@@ -111,13 +111,16 @@ class Wishes:
             context.life.save(table)
         context.dropped.pop(table.table_id, None)  # Each Region of a spec has its own reason.
         agreement, refusal = Agreement.of(table), None
-        lost = removal.named(agreement, wish.given_up) if agreement else []
-        is_lost = agreement.me in lost if agreement else wish.given_up.get(own) == table.table_id
-        stays = own in wish.regions and not is_lost
-        if stays and agreement:
+        named = removal.named(agreement, wish.given_up) if agreement else []
+        lost = [member for member in named if member.region != own]
+        # A Region that is given up hears so from a survivor, and gives up nobody itself.
+        stays, is_lost = own in wish.regions, lost != named
+        if is_lost:
+            lost = []
+        if agreement:
             accepted = removal.named(agreement, wish.accepted)
-            if removal.needs_acceptance(agreement, lost, accepted):
-                refusal = advice.loss(table.name, own, "set acceptLoss next to each givenUp")
+            if removal.refuses(agreement, lost, accepted, context.clock.now()):
+                refusal = advice.spared(table.name)
                 lost = []
         joins = stays and not wish.is_strong
         others = [region for region in wish.regions if joins and region != own]
@@ -129,7 +132,9 @@ class Wishes:
             is_paused = stays and (peer.region in paused or own in paused)
             table = with_pause(table, peer.region, is_paused)
         if table.strong:
-            table = _ended(wish, table, agreement, lost, context.clock.now(), stays=stays)
+            table = _ended(
+                wish, table, agreement, lost, context.clock.now(), stays=stays and not is_lost
+            )
         else:
             if not stays:
                 agreement.move(agreement.own, State.LEAVING)

@@ -36,7 +36,7 @@ def test_afterwards_it_is_deleted_only_in_favour_of_a_full_replica_that_stays(th
     membership.advance(agreement, table, {"north"}, {"north"})
     table = membership.described(table, agreement, {}, NOW, membership.LEFT)
 
-    assert (table.status == "DELETING") == (State.FILLED <= third <= State.LEAVING)
+    assert (table.status == "DELETING") == (State.ACTIVE <= third <= State.LEAVING)
 
 
 @pytest.mark.parametrize("is_protected", [False, True])

@@ -32,24 +32,34 @@ def test_a_merged_table_serves_and_is_filled_when_the_source_has_its_items_too(d
 
 
 @pytest.mark.parametrize(
-    "own, other, received, goes",
+    "own, other, third, received, goes",
     [
-        (State.LEAVING, State.ACTIVE, (), True),
-        (State.LEAVING, State.LEAVING, (), False),
-        (State.LEAVING, State.LEAVING, {"west"}, True),
-        (State.LEAVING, State.DELETING, {"west"}, False),
-        (State.DELETING, State.LEAVING, {"west"}, True),
-        (State.DELETING, State.DELETING, (), False),
-        (State.DELETING, State.DELETING, {"west"}, True),
+        (State.LEAVING, State.ACTIVE, State.GONE, (), True),
+        (State.LEAVING, State.LEAVING, State.ACTIVE, (), True),
+        (State.LEAVING, State.LEAVING, State.GONE, (), False),
+        (State.LEAVING, State.LEAVING, State.GONE, {"west"}, True),
+        (State.LEAVING, State.DELETING, State.GONE, {"west"}, False),
+        (State.DELETING, State.LEAVING, State.GONE, (), True),
+        (State.DELETING, State.DELETING, State.GONE, (), True),
+        (State.DELETING, State.ACTIVE, State.FILLING, {"west", "north"}, False),
     ],
 )
-def test_it_waits_for_a_partner_that_goes_too_unless_a_full_one_stays(own, other, received, goes):
-    for third, has_gone in ((State.GONE, goes), (State.ACTIVE, True), (State.FILLING, False)):
-        agreement = agreement_at("east", west=other, east=own, north=third)
+def test_it_goes_in_its_turn_and_takes_the_last_rounds_if_nobody_stays(
+    own, other, third, received, goes
+):
+    table = replica(agreement := agreement_at("east", west=other, east=own, north=third))
 
-        membership.advance(agreement, MUSIC, received, {"west", "north"})
+    membership.advance(agreement, table, received, {"west", "north"})
 
-        assert agreement.is_gone("east") == (has_gone or other is State.ACTIVE)
+    assert agreement.is_gone("east") == goes
+
+
+def test_a_replica_that_breaks_off_its_fill_stays_closed_until_it_has_gone():
+    table = replica(agreement := agreement_at("east", east=State.FILLING))
+
+    agreement.move("east", State.LEAVING)
+
+    assert not replica(agreement, table).is_served
 
 
 @pytest.mark.parametrize("gone, parted", [("west", membership.ALONE), ("east", "GivenUp")])

@@ -2,9 +2,9 @@
 
 import pytest
 
-from stator_core.features.global_tables.membership import removal
+from stator_core.features.global_tables.membership import membership, removal
 from stator_core.model.replicas.agreement import Member, State
-from support.global_tables.agreements import agreement_at, replica
+from support.global_tables.agreements import MUSIC, agreement_at
 from support.table_bodies import NOW
 
 
@@ -26,7 +26,7 @@ def test_region_and_table_id_must_both_match(table_ids, keys):
 def test_a_table_that_was_merged_after_its_return_is_not_named_again():
     agreement = agreement_at("west", north=State.ACTIVE)
 
-    removal.note_return(agreement, agreement.member("north"), NOW)
+    membership.note_return(agreement, agreement.member("north"), NOW)
 
     assert removal.named(agreement, {"north": "north"}) == []
     assert removal.in_region(agreement, "north") == [agreement.member("north")]
@@ -37,7 +37,7 @@ def test_of_two_members_in_one_region_only_the_named_one_goes():
     agreement.add(Member("new", "north", "north:1", "new", "west", True, int(NOW * 1000) + 1))
 
     lost = removal.named(agreement, {"north": "north"})
-    removal.give_up(replica(agreement), agreement, lost, NOW)
+    removal.give_up(MUSIC, agreement, lost, NOW)
 
     assert [member.key for member in agreement.others()] == ["new"]
 

@@ -34,8 +34,9 @@ def table_of(body):
 def judged(body, before, table, origin=Origin.EDITED, mirrored=(), waiting=(), withheld=()):
     claim = Claim("", "music", 2, "", "id", origin, mirrored=parts.digests(body, mirrored))
     holder = Holder("", "music", "u1", table_id="id", withheld=withheld)
-    known = TableSpec("u1", 1, before, edits=waiting)
-    return edits.judge(body, parse(body), claim, known, holder, table)
+    known = TableSpec("u1", 1, before, edits=dict.fromkeys(waiting, 0))
+    edited, held = edits.judge(body, parse(body), claim, known, holder, table)
+    return edits.Judged(sorted(edited), held)
 
 
 def replica(body, fact, value, author, when=20):
@@ -103,6 +104,13 @@ def test_an_edit_that_another_region_has_made_too_is_not_withheld():
     behind = replica(INDEXED, "index:by-a", None, "other")
 
     assert judged(PLAIN, INDEXED, behind) == (["Index:by-a"], [])
+
+
+@pytest.mark.parametrize("arrived_at, remains", [(19_000, False), (20_000, True)])
+def test_an_edit_ends_when_another_region_sets_its_part_afterwards(arrived_at, remains):
+    table, waiting = replica(PLAIN, "expires_by:", None, "other"), {parts.TIME_TO_LIVE: arrived_at}
+
+    assert edits.remaining(parse(EXPIRING), table, waiting) == (waiting if remains else {})
 
 
 def test_only_a_change_that_can_take_two_steps_has_final_settings():

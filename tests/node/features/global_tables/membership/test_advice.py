@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from stator_core.features.global_tables.membership import turns
 from stator_core.model.tables.deleted import table_undeleted
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from support.global_tables.virtual_regions import (
@@ -21,13 +22,15 @@ from support.global_tables.virtual_regions import (
 
 
 async def lose_during_fill(source, *replicas):
-    """The replicas lack the source's item `a`."""
+    """The replicas lack the source's item `a`. Two begin at once, as if two owners had let them."""
     await linked(source)
     for each in replicas:
         each.takes_items = False
     group = [{"RegionName": each.name} for each in (source, *replicas)]
-    await source.call("CreateGlobalTable", ReplicationGroup=group)
-    await asyncio.sleep(1)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(turns, "has_turn", lambda *_: True)
+        await source.call("CreateGlobalTable", ReplicationGroup=group)
+        await asyncio.sleep(1)
     for each in replicas:
         source.cut.add(each.name)
         each.takes_items = True
@@ -69,7 +72,7 @@ async def test_the_loss_is_accepted_and_named_until_the_source_is_merged(count, 
     await together(west, *replicas)
     for each in (west, *replicas):
         assert (await each.held(), await each.problems()) == ("ab", {})
-        assert each.table.marks.keys() <= {"Parted", "LostCopy"}
+        assert each.table.marks.keys() <= {"Parted", "LostCopy", "Returned"}
 
 
 @in_regions
@@ -80,7 +83,9 @@ async def test_an_object_must_accept_the_loss_too(west, east):
 
     table = want(east, east, given_up=[west], accepted=[west])
     assert (table["State"], table["Trouble"]["Reason"]) == ("PLAIN", "Incomplete")
-    assert want(west, east, given_up=[west])["Trouble"]["Reason"] == "OnlyFullCopy"
+    west.cut = set()
+    await together(west)
+    assert want(west, west, east)["Trouble"]["Reason"] == "OnlyFullCopy"
     await east.steer("DISMISS_LOSS")
     assert await east.problems() == {}
 

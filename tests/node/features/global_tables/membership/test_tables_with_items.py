@@ -114,7 +114,7 @@ async def test_the_invited_region_checks_for_itself(west, east):
     reporting(east, has_items=False)
     await join(west, east)
     await asyncio.sleep(2)
-    assert (await west.problems(), await west.held()) == ({"east": "HasItems"}, "")
+    assert (await west.problems(), await west.held()) == ({"west": "ReplicaRefused"}, "")
 
     await merge(west, east)
     await together(west, east)
