@@ -29,7 +29,7 @@ FIXES = {
     "leaving-regions-hand-nothing-over": _fix(
         "a write stays",
         ("no strong", "no three replicas", ">remove_global_table"),
-        ("membership/membership.py", "and member.key not in received:", "and False:"),
+        ("membership/membership.py", "all(member.key in received for member in partners)", "True"),
     ),
     "leftover-gives-up-replacement": _fix(
         "a replica is given up",

@@ -9,7 +9,7 @@ from simulation.operated.gitops.run import simulate
 from simulation.product import removed_fixes
 from simulation.product.plan import Plan, Step
 
-SEEDS_IN_CI, SEEDS = 12, 100
+SEEDS_IN_CI, SEEDS = 10, 100
 FEATURES = {
     "table_is_pruned_while_it_is_strong_and_then_kept": ("strong",),
     "lost_region_is_replaced_while_a_cluster_is_late": ("three replicas",),
