@@ -14,7 +14,7 @@ NOT_DELETED: Final = "NotDeleted"  # Its deletion was cancelled, because it lost
 SEPARATED: Final = "Separated"  # These Regions have given up all others, and gone on alone.
 FORGOTTEN: Final = "Forgotten"  # The tables of these Regions do not remember being its replicas.
 PARTED: Final = "Parted"  # It has left an agreement; see `memberships.py`.
-RETURNED: Final = "Returned"  # It was given up once, so no GlobalTable gives it up again.
+RETURNED: Final = "Returned"  # It was merged back, so no GlobalTable gives it up (again).
 RESTORED: Final = "Restored"  # A pool's restore has made it from a replica of this Region.
 
 

@@ -136,7 +136,7 @@ def note_return(agreement: Agreement, member: Member, now: float) -> None:
 
 
 def has_returned(agreement: Agreement, member: Member) -> bool:
-    """Return whether this member's table was once given up, and a person has merged it since."""
+    """Return whether this member's table may have been given up, and was merged back since."""
     return agreement.get(f"returned:{member.key}") is True
 
 
@@ -146,7 +146,7 @@ def _is_unfilled(agreement: Agreement) -> bool:
 
 def _with_return(table: Table, agreement: Agreement, now: float) -> Table:
     """Remember for good that a given-up table is a replica again, and tell every agreement."""
-    if table.parted == GIVEN_UP:
+    if table.parted == GIVEN_UP or has_returned(agreement, agreement.me):
         table = marked(table, RETURNED, Mark(agreement.me.region, now))
     if RETURNED in table.marks:
         note_return(agreement, agreement.me, now)
@@ -170,6 +170,7 @@ def described(
     if me.state is State.GONE or not agreement.others():
         return _parted(table, before or agreement, agreement, now, why)
     turns.give_turn(agreement)
+    turns.note_sending(agreement, now)
     table = _with_return(table, agreement, now)
     if agreement.partners():
         table = marked(table, NOT_DELETED, None)

@@ -1,6 +1,7 @@
 """One Region owns the members of a global table, and lets one of them join or go at a time.
 
-    group   [OWNER, TURN], two members' keys. Its version is the group's id, and then a counter
+    group      [OWNER, TURN], two members' keys. Its version is the group's id, and then a counter
+    sent:KEY   its version is when the inviter first had the turn to send this invitation
 
 Any member may ask for a change, by an invitation or by beginning to leave. Only the owner gives the
 *turn*, without which no invitation is sent and no member goes. So a replica is filled while nobody
@@ -82,6 +83,17 @@ def give_turn(agreement: Agreement) -> None:
     if chosen is not None and chosen != current:
         value = [agreement.own, chosen.key]
         agreement.facts[_FACT] = [agreement.version(_FACT) + 1, agreement.own, value]
+
+
+def note_sending(agreement: Agreement, now: float) -> None:
+    member = changing(agreement)
+    if member and member.state is State.INVITED and member.source == agreement.own:
+        agreement.put(f"sent:{member.key}", True, now)
+
+
+def first_sent(agreement: Agreement, member: Member) -> float:
+    """Return the time before which this invitation cannot have been sent."""
+    return max(member.added, agreement.version(f"sent:{member.key}")) / 1000
 
 
 def _asks(member: Member) -> bool:

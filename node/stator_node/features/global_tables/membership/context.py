@@ -82,6 +82,7 @@ class Link:
     is_paused_there: bool = False
     is_behind: bool = False  # it lacks changes that were held back for its copy
     leaving_since: float | None = None  # monotonic: when it was first seen to leave
+    last_round_ended: float | None = None  # monotonic: that of this member, in its turn to go
     # It has all changes made here until then, and those received from this many former members.
     drained_after: int | None = None
     is_drained_there: bool = False

@@ -82,7 +82,6 @@ class Controller:
 
     def _advance(self, table: Table, agreement: Agreement, reports: list[Progress]) -> None:
         context, digest = self._context, agreement.digest()
-        is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
         occasion, beginning, partners = self._occasion(agreement), [], agreement.partners()
         for member in partners:
@@ -101,11 +100,12 @@ class Controller:
             self._note_drained(agreement, member, state)
             if link.answers.get(digest) is Answer.HAS_FILLED_US:
                 received.append(member.key)
+            has_last_changes = self._has_last_changes(agreement, member, state)
             if state.is_filled and link.knows(digest):
                 completed.append(peer.round)
                 # A member must hear that it has caught up before this one goes.
                 is_due = self._end_dropped(agreement, member) or self.owes_round(agreement, member)
-                if not (is_due or (is_deleting and state.pending)):
+                if not is_due and has_last_changes:
                     delivered.append(member.key)
             self._note_dropped(agreement, member, peer, state)
             peers.append(following := self._next_round(agreement, member, peer, state))
@@ -130,6 +130,21 @@ class Controller:
             context.save(with_peers(table, peers), agreement, why)
         for link in beginning:  # Only now, because a round that could not be saved is still due.
             link.occasion = occasion
+
+    def _has_last_changes(self, agreement: Agreement, member: Member, state: LinkState) -> bool:
+        """Return whether a member has what this one took during its last round, and its wait.
+
+        One that leaves serves on, so it cannot wait until nothing at all is pending.
+        """
+        me, link = agreement.me, self._context.links[member.key]
+        if me.state is not State.LEAVING:
+            return me.state is not State.DELETING or not state.pending
+        if not (state.is_filled and turns.has_turn(agreement, me)):
+            link.last_round_ended = None
+            return False
+        now = self._context.clock.monotonic()
+        link.last_round_ended = link.last_round_ended or now
+        return not state.pending or state.lag_seconds < now - link.last_round_ended
 
     def owes_round(self, agreement: Agreement, member: Member) -> bool:
         """Return whether this leaving replica has to offer a member its items once more."""

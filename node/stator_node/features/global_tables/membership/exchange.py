@@ -2,7 +2,7 @@
 
     asked     {"tables": {NAME: WORD}, "look": [NAME], "own": {NAME: TABLE_ID}}
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted",
-              "keyless"}
+              "merged", "keyless"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "added",
               "invites", "owner", "drained"}
     END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "deleted",
@@ -75,7 +75,7 @@ class Exchange:
                 logger.warning("no contact with Region %s: %s", region, error)
             contact.trouble = Problem(reason, str(error))
             for name in names:
-                self._specs.seen(name, region, None, {}, wants=False)
+                self._specs.seen(name, region, None, {}, None)
         else:
             if contact.trouble is not None:
                 logger.info("Region %s answers again", region)
@@ -104,6 +104,7 @@ class Exchange:
             "tables": messages,
             "looks": looks,
             "wanted": wanted,
+            "merged": [table_id for name in wanted for table_id in self._specs.merged(name)],
             "keyless": not self._context.life.keys.can_encrypt(),
         }
 
@@ -136,7 +137,8 @@ class Exchange:
             found = await joining.find_items(context, wanted)
             for name in names:
                 there = joining.read_summary(answer["looks"][name])
-                self._specs.seen(name, region, there, found, wants=name in wanted)
+                merged = list(answer["merged"]) if name in wanted else None
+                self._specs.seen(name, region, there, found, merged)
         except UNREADABLE:
             logger.debug("the answer of %s cannot be read", region, exc_info=True)
             raise bad_answer(region) from None

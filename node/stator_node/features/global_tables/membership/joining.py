@@ -22,7 +22,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.features.global_tables.membership import copying, membership, strong
+from stator_core.features.global_tables.membership import copying, membership, strong, turns
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.json_types import Members
 from stator_core.limits import STREAM_RETENTION_SECONDS
@@ -207,7 +207,7 @@ def is_listed(agreement: Agreement) -> bool:
 
 def is_invited_from_here(agreement: Agreement, member: Member, now: float) -> bool:
     """Return whether a message to this member carries an invitation."""
-    is_old = now - member.added / 1000 >= STREAM_RETENTION_SECONDS
+    is_old = now - turns.first_sent(agreement, member) >= STREAM_RETENTION_SECONDS
     has_lapsed = is_old and member.is_made and not agreement.is_strong
     return member.state is State.INVITED and member.source == agreement.own and not has_lapsed
 

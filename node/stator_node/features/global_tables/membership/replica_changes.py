@@ -174,8 +174,9 @@ class ReplicaChanges:
             raise ValidationException(problem.message)
         member = joining.invite(context, table, agreement, region, there)
         membership.accept_merge(agreement, member, context.clock.now())
-        if there.parted == membership.GIVEN_UP:
-            membership.note_return(agreement, member, context.clock.now())
+        membership.note_return(agreement, member, context.clock.now())
+        if there.parted == membership.ALONE:  # It may have given this one up too.
+            membership.note_return(agreement, agreement.me, context.clock.now())
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:

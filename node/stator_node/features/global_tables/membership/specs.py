@@ -5,6 +5,7 @@ The operator repeats its specs, so they are kept in memory. None makes or delete
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
@@ -29,6 +30,8 @@ class GlobalTableSpec:
     refusal: Problem | None = None  # of a Region that it gives up
     looks: dict[str, TableSummary | None] = field(default_factory=dict)
     problems: dict[str, Problem | None] = field(default_factory=dict)
+    # By Region: how often it was invited with no obstacle in between, and when last (monotonic).
+    invited: dict[str, tuple[int, float]] = field(default_factory=dict)
 
 
 class GlobalTableSpecs:
@@ -92,35 +95,42 @@ class GlobalTableSpecs:
         return self._specs[name].problems.get(region)
 
     def seen(
-        self, name: str, region: str, there: TableSummary | None, found: HasItems, *, wants: bool
+        self,
+        name: str,
+        region: str,
+        there: TableSummary | None,
+        found: HasItems,
+        merged: list[str] | None,
     ) -> None:
         """Note what a Region has said of its table, and invite it if it can join.
 
-        `there` is None if it is unavailable or has no table. `wants` says that its spec names this
-        Region.
+        `there` is None if it is unavailable or has no table. `merged` has the TableIds that its
+        spec lets join with their items, and is None unless that spec names this Region.
         """
         if region not in self.missing(name):
             return
-        spec = self._specs[name]
+        spec, wants = self._specs[name], merged is not None
         if there is not None and not self.wants(name, region, there.revocable_id):
             there = None
         # A table that has, or has outlived, other replicas goes first even before its spec arrives.
         is_survivor = there is not None and (bool(there.members) or there.parted == ALONE)
         spec.looks[region] = there if wants or is_survivor else None
-        if there is None or not wants:
+        if there is None or merged is None:
+            spec.invited.pop(region, None)
             message = f"No GlobalTable of this table in {region} names {self._context.region} yet"
             spec.problems[region] = Problem("NotWanted", message)
             return
         try:
             table = self._context.tables[name]
-            spec.problems[region] = self._approach(table, spec, region, there, found)
+            agreed = [table_id for table_id in merged if table_id in spec.merged]
+            spec.problems[region] = self._approach(table, region, there, found, agreed)
         except DynamoDBError as error:
             spec.problems[region] = Problem("Refused", str(error))
 
     def _approach(
-        self, table: Table, spec: GlobalTableSpec, region: str, there: TableSummary, found: HasItems
+        self, table: Table, region: str, there: TableSummary, found: HasItems, merged: list[str]
     ) -> Problem | None:
-        context, own = self._context, self._context.region
+        spec, own = self._specs[table.name], self._context.region
         here = joining.summary_with_items(table, found)
         if own in there.members and there.members[own] != table.table_id:
             return Problem(
@@ -131,8 +141,9 @@ class GlobalTableSpecs:
         if here.members.items() & there.members.items():
             return None  # One global table, and the update is on its way.
         if not _goes_first(own, here, region, there):
-            return _obstacle(spec, there, here, own)
-        if problem := _obstacle(spec, here, there, region):
+            return _obstacle(there, here, own, merged)
+        if problem := _obstacle(here, there, region, merged):
+            spec.invited.pop(region, None)
             return problem
         silent = [name for name in self.awaited(table.name) if spec.looks.get(name) is None]
         if silent and not here.members and may_be_outdated(table):
@@ -142,18 +153,28 @@ class GlobalTableSpecs:
             _goes_first(own, here, name, look) for name, look in spec.looks.items() if look
         )
         if here.is_ready and (here.members or is_first):
-            agreement = context.agreement(table)
-            member = joining.invite(context, table, agreement, region, there)
-            joining.note_listed(agreement, member, context.clock.now())
-            context.save(table, agreement)
+            return self._invite(table, region, there)
+        return None
+
+    def _invite(self, table: Table, region: str, there: TableSummary) -> Problem | None:
+        """Each refused invitation stays in the agreement, so the pauses between them double."""
+        context, invited = self._context, self._specs[table.name].invited
+        (count, last), now = invited.get(region, (0, -math.inf)), context.clock.monotonic()
+        if now - last < 2**count:
+            return advice.refused(region, "its log says why")
+        invited[region] = count + 1, now
+        agreement = context.agreement(table)
+        member = joining.invite(context, table, agreement, region, there)
+        joining.note_listed(agreement, member, context.clock.now())
+        context.save(table, agreement)
         return None
 
 
 def _obstacle(
-    spec: GlobalTableSpec, inviter: TableSummary, joiner: TableSummary, region: str
+    inviter: TableSummary, joiner: TableSummary, region: str, merged: list[str]
 ) -> Problem | None:
     problem = joining.obstacle(inviter.likeness, joiner, region)
-    return problem or joining.items_obstacle(joiner, region, spec.merged)
+    return problem or joining.items_obstacle(joiner, region, merged)
 
 
 def _goes_first(own: str, here: TableSummary, region: str, there: TableSummary) -> bool:

@@ -177,6 +177,12 @@ def problem_of(context: RegionsContext, agreement: Agreement) -> Problem | None:
             f"{region_log.sealed_by} is ending the table, and no write is taken meanwhile. If this "
             "lasts, give up the Region that is lost",
         )
+    if region_log.leader is None and strong.given_up(agreement) is not None:
+        return Problem(
+            "NoQuorum",
+            "This Region was told to end the table, which cannot be taken back: the other replicas "
+            "are deleted as soon as one Region answers. If both are lost for good, give both up",
+        )
     if region_log.leader is None:
         return Problem(
             "NoQuorum",

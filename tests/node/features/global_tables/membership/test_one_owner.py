@@ -183,3 +183,106 @@ async def test_a_merged_table_later_fills_a_replacement(way, stays_in_git, west,
         south.takes_items = second > 3
 
     assert (await south.held(), INCOMPLETE in south.table.marks) == ("a", False)
+
+
+@in_regions
+async def test_a_merge_waits_for_the_cluster_of_the_joining_table(west, east, south):
+    await linked(west, east)
+    await south.create()
+    await south.put("x")
+    everyone, merged = (west, east, south), [south.table.table_id]
+    for region in everyone:
+        want(region, *everyone, MergeTableIds=[] if region is south else merged)
+    await asyncio.sleep(10)
+    assert (len(Agreement.of(west.table).everyone()), await west.problems()) == (
+        2,
+        {"south": "HasItems"},
+    )
+
+    want(south, *everyone, MergeTableIds=merged)
+    await together(*everyone)
+    assert await west.held() == "ax"
+
+
+@in_regions
+async def test_an_invitation_that_is_always_refused_is_repeated_ever_more_seldom(west, east, south):
+    async def refusing(sender, members):
+        answer = await south.tables.receive(sender, members | {"tables": {}})
+        refusals = {name: {"end": "refused", "why": "no"} for name in members["tables"]}
+        return answer | {"tables": refusals}
+
+    await linked(west, east)
+    await south.create()
+    south.answers = refusing
+    for region in (west, south):
+        want(region, west, east, south)
+    await asyncio.sleep(60)
+
+    assert 3 < len(Agreement.of(west.table).everyone()) < 10
+    assert await west.problems() == {"south": "ReplicaRefused"}
+
+
+@in_regions
+async def test_an_invitation_does_not_lapse_while_it_waits_for_its_turn(west, east, south):
+    await linked(west, east)
+    west.cut = {"east", "south"}
+    await east.change("Create", "south")
+    asyncio.get_running_loop().jumping.now += 2 * DAY
+    await asyncio.sleep(5)
+
+    west.cut = set()
+
+    await together(west, east, south)
+
+
+@in_regions
+async def test_a_member_hands_over_what_it_took_while_it_waited_to_leave(west, east, south):
+    await linked(west, east)
+    south.takes_items = False
+    await west.change("Create", "south")
+    await asyncio.sleep(2)
+    want(east, west, south)
+    await asyncio.sleep(10)
+    assert await waits(east) == {"east": "south"}
+    await west.steer("PAUSE", "east")
+    await asyncio.sleep(3)
+    await east.put("b")
+
+    south.takes_items = True
+    await asyncio.sleep(20)
+    assert (south.table.shown_status, east.table.replication is not None) == ("ACTIVE", True)
+
+    await west.steer("RESUME", "east")
+    await together(west, south)
+    assert await west.held() == "ab"
+
+
+@pytest.mark.parametrize("how", ["only cut off", "put back", "gave the other up too"])
+@in_regions
+async def test_a_table_that_is_merged_back_stays(how, west, east):
+    await west.create(), await east.create()
+    plain = east.copy()
+    await west.put("a")
+    want(west, west, east), want(east, west, east)
+    await together(west, east)
+    old = [{"Name": "east", "TableId": east.table.table_id}]
+    if how == "put back":
+        await east.crash(plain)
+        await asyncio.sleep(5)
+        assert await west.problems() == {"east": "ReplicaMissing"}
+    east.cut = {"west"}
+    want(west, west, east, GivenUp=old)
+    if how == "gave the other up too":
+        await east.steer("GIVE_UP", "west")
+    east.cut = set()
+    await asyncio.sleep(5)
+
+    await merge(west, east)
+    await together(west, east)
+    for each in (west, east):  # The operator repeats the spec, which has stayed in Git.
+        want(each, west, east, GivenUp=old)
+    await asyncio.sleep(5)
+    await east.put("b")
+    await asyncio.sleep(5)
+
+    assert (Agreement.of(east.table) is not None, await west.held()) == (True, "ab")

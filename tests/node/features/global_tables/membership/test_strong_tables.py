@@ -16,6 +16,7 @@ from support.global_tables.virtual_regions import (
     strongly_linked,
     together,
     until,
+    want,
 )
 
 
@@ -153,3 +154,16 @@ async def test_a_follower_that_has_campaigned_in_vain_shows_no_problem_later(wes
 
     await asyncio.sleep(15)
     assert [await each.problems() for each in (west, east, south)] == [{}, {}, {}]
+
+
+@in_regions
+async def test_an_end_that_waits_says_that_it_cannot_be_taken_back(west, east, south):
+    await strongly_linked(west, east, south)
+    west.cut = {"east", "south"}
+    await asyncio.sleep(10)
+    want(west, west, east, south, kept=west, Consistency="STRONG")
+    await asyncio.sleep(20)
+
+    said = want(west, west, east, south, Consistency="STRONG")
+
+    assert "cannot be taken back" in said["Trouble"]["Message"]
