@@ -26,6 +26,7 @@ UNSCRAPED = (
     "core/stator_core/exposition.py",
     "node/stator_node/engine/supervisor/lacking_copies.py",
     "node/stator_node/features/access/accounts/account_cache.py",
+    "node/stator_node/features/global_tables/lacking_tables.py",
     "node/stator_node/features/global_tables/membership/service.py",
     "node/stator_node/features/global_tables/replication/replicator.py",
     "node/stator_node/features/global_tables/strong/hosted_members.py",
