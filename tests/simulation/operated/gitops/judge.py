@@ -18,7 +18,7 @@ from stator_operator.kubernetes.kinds import is_ending
 
 LOOK_SECONDS = 0.5
 AGAIN_SECONDS = 2  # between two comparisons
-SETTLE_SECONDS = 60
+SETTLE_SECONDS = 120  # Three Regions leave one after the other, each by a round over slow links.
 QUIET_SECONDS = 4  # for which an object that is not done must have said the same
 ENDED = ("Alone", "Dissolved")  # reasons of a GlobalTable with nothing to replicate
 OF_A_SOUND_LINK = ("Unreachable", "Lagging", "Stalled")  # These must end, unless a Region is lost.
