@@ -88,7 +88,7 @@ async def _join_regions(run, chance):
     run.people.create(body)
     wanted = desired_body(table.spec | {"billingMode": "PAY_PER_REQUEST"})
     await run.client.call(run.abroad, "CreateTable", **wanted)
-    wanted = replicas_request(body, manifests.US)
+    wanted = replicas_request(body, manifests.US, leaves=False)
     address = SupervisorAddress(run.abroad.processes("supervisor")[0].host, manifests.US)
     await run.operator.ask(address, "PUT", "/v1/replicas", wanted, seconds=5)
 

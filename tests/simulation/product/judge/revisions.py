@@ -17,13 +17,16 @@ from stator_node.engine.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, Cata
 
 
 class ShownStatuses:
-    """No client is told that a table is CREATING after any was told that it is past that."""
+    """No client is told that a table is CREATING after any was told that it is past that.
+
+    An empty table that joins a global one is CREATING once more, as a replica.
+    """
 
     def __init__(self):
         self._created_by = {}  # by Region and TableId: when an answer has first shown it
 
     def saw(self, region, table, asked_at, answered_at):
-        key, status = (region, table["TableId"]), table["TableStatus"]
+        key, status = (region, table["TableId"], "Replicas" in table), table["TableStatus"]
         if status in ("ACTIVE", "UPDATING"):
             self._created_by.setdefault(key, answered_at)
         elif status == "CREATING" and (since := self._created_by.get(key, inf)) < asked_at:

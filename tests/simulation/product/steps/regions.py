@@ -128,7 +128,7 @@ async def add_replica(scene):
 
 @operation("three regions", causes=("fill",), weight=0.5)
 async def add_two_replicas(scene):
-    """Both are filled at once. Then they lose contact, and one is full long before the other."""
+    """Both are asked for at once. They lose contact, and one is full long before the other."""
 
     def fits(copy):
         return len(_without_replica(scene, copy.table)) == 2 and not copy.table.is_strong
