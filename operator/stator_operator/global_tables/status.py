@@ -111,9 +111,8 @@ def _own_state(own: str, listed: Object, table: Object) -> Condition:
     entry = listed.get(own, {})
     lost_id = entry.get("givenUpTableId") if entry.get("givenUp") else None
     if lost_id and lost_id == table["TableId"] and not table.get("Returned"):
-        return _state(
-            own, False, "GivenUp", "is given up: its table is on its own once the others act"
-        )
+        how = "but stays until the others agree" if is_member(table) else "and is on its own"
+        return _state(own, False, "GivenUp", f"is given up, {how}")
     if own not in listed and not is_member(table):
         return _state(own, False, "NotListed", "is not in spec.regions: add it, or delete this")
     if "Trouble" in table:

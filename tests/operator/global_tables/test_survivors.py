@@ -1,4 +1,4 @@
-"""Only a survivor gives a Region up, so its refusal of a loss holds."""
+"""A survivor's refusal of a loss holds, also in the Region that was to be given up."""
 
 import asyncio
 

@@ -4,7 +4,7 @@
 
 A command means the members that a Region has now. A GlobalTable is repeated for ever, and may be
 read late, so it means only the member whose TableId it names, and gives that table up only once.
-Only a survivor gives a member up, since only it can tell what would be lost.
+A member that is named gives itself up only where the survivors cannot have refused that.
 """
 
 from __future__ import annotations
@@ -53,6 +53,12 @@ def refuses(
     return any(agreement.get(f"spared:{member.key}") for member in unaccepted)
 
 
+def may_give_itself_up(agreement: Agreement, lost: Collection[Member]) -> bool:
+    """Return whether a full member stays, and none has refused to go on without this one."""
+    is_spared = agreement.is_strong or agreement.get(f"spared:{agreement.own}")
+    return not is_spared and any(member not in lost for member in incomplete.full_others(agreement))
+
+
 def give_up(table: Table, agreement: Agreement, lost: Collection[Member], now: float) -> Table:
     """Go on without these members, and return the table. That never lets its deletion through.
 
@@ -63,7 +69,8 @@ def give_up(table: Table, agreement: Agreement, lost: Collection[Member], now: f
             agreement.move(member.key, State.GONE)
         if lost:
             turns.begin_group(agreement)
-        return deletion.without_copies(table, lost, now)
+        others = (member for member in lost if member.key != agreement.own)
+        return deletion.without_copies(table, others, now)
     if strong.is_last(agreement, regions_of(lost)):
         return strong.alone(table, agreement, regions_of(lost), now)
     strong.end(agreement, regions_of(lost), now)

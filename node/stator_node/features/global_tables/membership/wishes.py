@@ -111,13 +111,11 @@ class Wishes:
             context.life.save(table)
         context.dropped.pop(table.table_id, None)  # Each Region of a spec has its own reason.
         agreement, refusal = Agreement.of(table), None
-        named = removal.named(agreement, wish.given_up) if agreement else []
-        lost = [member for member in named if member.region != own]
-        # A Region that is given up hears so from a survivor, and gives up nobody itself.
-        stays, is_lost = own in wish.regions, lost != named
-        if is_lost:
-            lost = []
-        if agreement:
+        lost = removal.named(agreement, wish.given_up) if agreement else []
+        stays, is_lost = own in wish.regions, any(member.region == own for member in lost)
+        if agreement and is_lost:
+            lost = [agreement.me] if removal.may_give_itself_up(agreement, lost) else []
+        elif agreement:
             accepted = removal.named(agreement, wish.accepted)
             if removal.refuses(agreement, lost, accepted, context.clock.now()):
                 refusal = advice.spared(table.name)

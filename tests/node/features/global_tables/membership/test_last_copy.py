@@ -40,7 +40,7 @@ async def is_kept(region):
     return (await region.held(), await region.problems()) == ("ab", {region.name: "NotDeleted"})
 
 
-@pytest.mark.parametrize("way", ["command", "accepted", "object", "unlisted"])
+@pytest.mark.parametrize("way", ["command", "accepted", "object", "unlisted", "itself"])
 @in_regions
 async def test_giving_up_a_region_ends_the_deletion_of_the_last_replica(way, west, east):
     await lose_amid_deletion(west, east)
@@ -53,6 +53,8 @@ async def test_giving_up_a_region_ends_the_deletion_of_the_last_replica(way, wes
             want(east, east, given_up=[west])
         case "unlisted":
             want(east, given_up=[west])
+        case "itself":
+            want(east, west, given_up=[east])
     await east.crash()
 
     assert await is_kept(east)
