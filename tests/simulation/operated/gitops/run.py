@@ -3,7 +3,6 @@
 import asyncio
 import math
 import random
-from types import SimpleNamespace
 
 from simulation.operated import run as operated
 from simulation.operated.gitops import clients, steps, stories
@@ -26,7 +25,6 @@ class GitOpsRun(run.Run):
         self.has_clients, self._deadline = False, math.inf  # Each wait has its own limit.
         self.ledger, self.people = Ledger(self), People(self)
         self.judge = Judge(self)
-        self.statuses = SimpleNamespace(saw=lambda *_: None)  # Joining makes a table CREATING.
         self._clusters = {name: Cluster(self, name) for name in REGIONS}
         self._connect()
         self._faults_until = 0.0
