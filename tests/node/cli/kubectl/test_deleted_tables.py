@@ -78,8 +78,10 @@ def as_operator(pods, method, uid):
             if method == "PUT" and (entry["object"] or {}).get("uid") == uid:
                 return entry["settled"] or None
             seen = {"table_id": (entry["description"] or {}).get("TableId", "")}
-            more = {"claim": claim(1, **seen)} if method == "PUT" else seen
-            entry = operator.ask(method, path, uid=uid, generation=1, table=BODY, **more)
+            members = seen | {"asked_at": 0, "is_final": False}
+            if method == "PUT":
+                members = {"generation": 1, "table": BODY, "claim": claim(1, **seen)}
+            entry = operator.ask(method, path, uid=uid, **members)
             return entry["settled"] or None
 
     wait_for(is_settled, f"the {method} of {uid}")
