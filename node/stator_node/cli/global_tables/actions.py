@@ -71,20 +71,22 @@ def _status(answer: Json) -> str:
     return text or f"{answer['Region']} has no global table."
 
 
-def _waits(answer: Json) -> Iterator[str]:
+def _members(answer: Json) -> Iterator[tuple[str, Json]]:
     for table in answer["Tables"]:
         for member in (table, *table["Regions"]):
-            if first := member.get("WaitsFor"):
-                where = f"{table['TableName']} in {member.get('Name', answer['Region'])}"
-                yield f"{where} waits for {first}, since members join and go one at a time."
+            yield f"{table['TableName']} in {member.get('Name', answer['Region'])}", member
+
+
+def _waits(answer: Json) -> Iterator[str]:
+    for where, member in _members(answer):
+        if first := member.get("WaitsFor"):
+            yield f"{where} waits for {first}, since members join and go one at a time."
 
 
 def troubles(answer: Json) -> Iterator[str]:
-    for table in answer["Tables"]:
-        for each in (table, *table["Regions"]):
-            if trouble := each.get("Trouble"):
-                where = f"{table['TableName']} in {each.get('Name', answer['Region'])}"
-                yield f"{where}: {trouble['Reason']}: {trouble['Message']}"
+    for where, member in _members(answer):
+        if trouble := member.get("Trouble"):
+            yield f"{where}: {trouble['Reason']}: {trouble['Message']}"
 
 
 def _conflicts(answer: Json) -> str:

@@ -26,7 +26,6 @@ RECOVERY: Final = "PointInTimeRecovery:"
 PROTECTION: Final = "DeletionProtectionEnabled:"
 POLICY: Final = f"{settings.POLICY}:"
 KEY: Final = f"{settings.KEY}:"
-CLASS: Final = f"{settings.CLASS}:"
 
 _DEFINITIONS: Final = "AttributeDefinitions"
 _INDEX_LISTS: Final = ("GlobalSecondaryIndexes", "VectorIndexes")
