@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
+from stator_core.features.monitoring.safeguards import Safeguard
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pool_view import PoolView
 from stator_node.cli.kubectl.pools import status_in_leader
-from stator_node.cli.status.remedies import finding
+from stator_node.cli.status.remedies import finding, lack
 from stator_node.cli.status.verdict import Finding, Verdict
 
 # The finding that each of these conditions is, if it is false.
@@ -26,6 +28,7 @@ OF_KUBERNETES: Final = {
 }
 OF_SUPERVISOR: Final = {"FullyReplicated": "ReplicasLacking", "Archiving": "ArchiveFails"}
 STOPPED_UPGRADES: Final = "RollStalled", "UpgradePaused"
+NO_SUCH_KIND: Final = "doesn't have a resource type"  # as kubectl says it
 
 
 def verdict_of(kubectl: Kubectl, view: PoolView) -> Verdict:
@@ -35,7 +38,17 @@ def verdict_of(kubectl: Kubectl, view: PoolView) -> Verdict:
         return Verdict.of(server, {}, [finding("Suspended", "its spec has ended all its pods")])
     told = _of_supervisor(kubectl, view)
     found = [*told.findings, *_of_conditions(conditions, is_told="storage" in told.parts)]
-    return Verdict.of(server, told.parts, found)
+    lacks = (*told.lacks, lack(Safeguard.ALERTS)) if _lacks_alerts(kubectl) else told.lacks
+    return replace(Verdict.of(server, told.parts, found), lacks=lacks)
+
+
+def _lacks_alerts(kubectl: Kubectl) -> bool:
+    """Return whether the chart's rules are known to be absent. A person may not be let to look."""
+    rules = "prometheusrules.monitoring.coreos.com", "--selector=app.kubernetes.io/name=stator"
+    try:
+        return not kubectl("get", *rules, "--all-namespaces", "--output=name").strip()
+    except KubectlFailed as error:
+        return NO_SUCH_KIND in str(error)
 
 
 def _conditions(view: PoolView) -> dict[str, dict[str, str]]:

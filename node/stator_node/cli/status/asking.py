@@ -43,7 +43,7 @@ def _ask(call: Call, operation: str) -> Json | Refused:
     try:
         if operation == "StatorListTriggers":
             return {"Triggers": all_triggers(call)}
-        return call(operation, {})
+        return call(operation, {"Review": True} if operation == "StatorDescribePool" else {})
     except Refused as error:
         if (operation, error.error_name) == ("StatorDescribeReplication", "ValidationException"):
             return {"Tables": []}  # This is how a server without Regions answers.

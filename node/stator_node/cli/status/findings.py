@@ -6,19 +6,19 @@ The server has decided what is wrong. This module only names it, so it has no th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from typing import Final, NamedTuple
 
+from stator_core.features.monitoring.safeguards import ZONES
 from stator_core.features.triggers import progress
 from stator_core.format_level import summary
 from stator_core.json_types import Json
 from stator_node.cli.checks.actions import regions_differ
 from stator_node.cli.cluster_by_endpoint import problem_of
 from stator_node.cli.global_tables.actions import troubles
-from stator_node.cli.status.remedies import finding
-from stator_node.cli.status.verdict import Finding, Verdict
+from stator_node.cli.status.remedies import finding, lack
+from stator_node.cli.status.verdict import Finding, Lack, Verdict
 from stator_node.printing import counted, duration, size
-
-ZONES: Final = 3
 
 
 class Missing(NamedTuple):
@@ -32,6 +32,7 @@ def judge(server: str, answers: Mapping[str, Json | Missing]) -> Verdict:
     """`answers` has an entry for each of `PARTS`."""
     lines: dict[str, str] = {}
     found: list[Finding] = []
+    lacks: tuple[Lack, ...] = ()
     missing: dict[Missing, list[str]] = {}
     for name, answer in answers.items():
         if isinstance(answer, Missing):
@@ -39,13 +40,15 @@ def judge(server: str, answers: Mapping[str, Json | Missing]) -> Verdict:
             continue
         try:
             lines[name], of_part = PARTS[name].line(answer), list(PARTS[name].findings(answer))
+            if review := answer.get("Review"):
+                lacks = tuple(map(lack, review["Lacks"]))
         except KeyError, TypeError, ValueError, AttributeError:
             unreadable = Missing("Refused", "the answer does not have the form of Stator's")
             missing.setdefault(unreadable, []).append(name)
         else:
             found += of_part
     found += (finding(why.name, f"{', '.join(of)}: {why.reason}") for why, of in missing.items())
-    return Verdict.of(server, lines, found)
+    return replace(Verdict.of(server, lines, found), lacks=lacks)
 
 
 def _storage_line(pool: Json) -> str:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from stator_core.features.monitoring.safeguards import Safeguard
 from stator_core.problems import Cause
-from stator_node.cli.status.verdict import Finding, Kind
+from stator_node.cli.status.verdict import Finding, Kind, Lack
 
 PLAYBOOK: Final = "docs/production/playbook.md"
 FINDING_THE_SERVER: Final = "docs/reference/cli.md#how-a-command-finds-its-server"
@@ -126,6 +127,20 @@ _NOTES: Final = {
 }
 REMEDIES: Final = {Kind.PROBLEM: _PROBLEMS, Kind.MISSING: _MISSING, Kind.NOTE: _NOTES}
 _OF_A_LATER_RELEASE: Final = Remedy("Follow the runbook in the manual of the server's release.")
+
+_LACKS: Final[dict[str, tuple[str, str]]] = {
+    Safeguard.THREE_ZONES: ("three zones on separate machines", "docs/production/install.md"),
+    Safeguard.ARCHIVE: ("an archive apart from its data", "docs/backups/reference.md"),
+    Safeguard.ACCESS_KEYS: ("access keys: it takes any key", "docs/access/keys.md"),
+    Safeguard.TLS: ("TLS for clients", "docs/production/install.md#tls-for-clients"),
+    Safeguard.ENCRYPTION: ("encryption at rest", "docs/encryption/encrypt-at-rest.md"),
+    Safeguard.ALERTS: ("alerts", f"{PLAYBOOK}#alerts"),
+}
+
+
+def lack(name: str) -> Lack:
+    """Add the words and the page. An unknown name is a safeguard of a later release."""
+    return Lack(name, *_LACKS.get(name, (name, "docs/index.md")))
 
 
 def finding(name: str, detail: str) -> Finding:

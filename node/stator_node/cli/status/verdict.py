@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from enum import Enum
 from typing import Final
 
@@ -41,12 +41,22 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
+class Lack:
+    """Something that production needs. It is advice, and has no bearing on health."""
+
+    name: str
+    text: str
+    manual: str
+
+
+@dataclass(frozen=True, slots=True)
 class Verdict:
     """`parts` has one line for each part that has answered."""
 
     server: str
     parts: dict[str, str]
     findings: tuple[Finding, ...]
+    lacks: tuple[Lack, ...] = ()
 
     @classmethod
     def of(cls, server: str, parts: dict[str, str], findings: Iterable[Finding]) -> Verdict:
@@ -66,7 +76,8 @@ class Verdict:
             Finding(Kind(it["kind"]), it["name"], tuple(it["details"]), it["remedy"], it["manual"])
             for it in told["findings"]
         )
-        return cls(told["server"], dict(told["parts"]), tuple(findings))
+        lacks = tuple(Lack(**lack) for lack in told["lacks"])
+        return cls(told["server"], dict(told["parts"]), tuple(findings), lacks)
 
     @property
     def health(self) -> str:
@@ -92,10 +103,11 @@ class Verdict:
             "server": self.server,
             "parts": self.parts,
             "findings": findings,
+            "lacks": [asdict(lack) for lack in self.lacks],
         }
 
     def to_text(self) -> str:
-        """Findings that do not fit the screen are only named."""
+        """Findings that do not fit the screen are only named, and advice gives way to them."""
         lines = [self._headline()]
         if self.parts:
             lines += ["", *(f"  {name:<9} {line}" for name, line in self.parts.items())]
@@ -106,6 +118,9 @@ class Verdict:
                 lines += ["", *_wrapped("", f"--output json also has the advice for: {names}.")]
                 break
             lines += block
+        advice = [f"  {lack.text:<33} {lack.manual}" for lack in self.lacks]
+        if advice and len(lines) + len(advice) + 2 <= SCREEN_LINES:
+            lines += ["", "For production, it lacks:", *advice]
         return "".join(f"{printable(line)}\n" for line in lines)
 
     def _headline(self) -> str:

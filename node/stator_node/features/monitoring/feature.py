@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.features.access.authorization.required import ALARM
 from stator_core.features.monitoring.cloudwatch.levels import Levels
+from stator_core.features.monitoring.safeguards import Safeguard, lacking_in_gateway
 from stator_core.features.monitoring.usage.totals import Totals
 from stator_core.services import MONITORING, named
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -16,9 +17,10 @@ from stator_node.features.monitoring.callers.answering import answer_questions
 from stator_node.features.monitoring.callers.asking import Callers
 from stator_node.features.monitoring.insights import key_counters
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
+from stator_node.features.monitoring.review import Review
 from stator_node.features.monitoring.usage.collector import Collector
 from stator_node.features.monitoring.usage.history import History
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 
@@ -74,7 +76,7 @@ class Monitoring(Feature):
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         self.control(role)
-        role.operations["StatorDescribePool"] = partial(_describe_one_process, role)
+        self._add_description(role, partial(_describe_one_process, role))
         meters, tables = data.meters, role.catalog.tables
         role.sources.add_samples(lambda: meters.samples({it.identifier for it in tables.values()}))
         role.add_metrics(meters.families)
@@ -90,10 +92,18 @@ class Monitoring(Feature):
         found = data.supervisor.unsplittable_keys
         self.hot_keys.unsplittable = partial(unsplittable.listed, found, data.partition_calls)
         overview = PoolOverview(data.view, data.supervisor, role.catalog, role.clock)
-        role.operations["StatorDescribePool"] = overview.describe
+        self._add_description(role, overview.describe)
         self.callers.connected = data.connected
         role.internal[AWAIT_QUESTION] = self.callers.await_question
         role.at_stop(self.callers.close)
+
+    def _add_description(self, role: ControlRole, describe: ApiOperation) -> None:
+        review = Review(role, describe, self._gateways_lack)
+        role.operations["StatorDescribePool"] = review.describe_pool
+
+    def _gateways_lack(self) -> set[str]:
+        own = [] if self._own_gateway is None else _lacking_in(self._own_gateway)
+        return {*own, *self.callers.gateways_lack()}
 
     def _own_caller_counts(self) -> CallerCounts | None:
         return None if self._own_gateway is None else self._own_gateway.callers
@@ -139,7 +149,7 @@ class Monitoring(Feature):
             await remote.answer(delivery.PUSH_DELTAS, counts, Caller("", role.settings.account, ""))
 
         role.run(partial(delivery.push, role.sources, remote.has_supervisor, send))
-        role.run(lambda: answer_questions(role.callers, remote.ask))
+        role.run(lambda: answer_questions(role.callers, remote.ask, _lacking_in(role)))
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.monitoring.timings import NodeTimings
@@ -157,6 +167,11 @@ class Monitoring(Feature):
         timings = NodeTimings(host)
         node.requests.register({OperationCode.TIMINGS: timings.answer})
         role.at_stop(timings.tasks.cancel)
+
+
+def _lacking_in(gateway: GatewayRole) -> list[Safeguard]:
+    has_tls = gateway.settings.https is not None
+    return lacking_in_gateway(checks_keys=gateway.checks_keys, has_tls=has_tls)
 
 
 def _describe_one_process(role: ControlRole, body: dict[str, Any], _: Caller) -> bytes:

@@ -39,7 +39,8 @@ from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
 SHAPE: Final = Structure(
-    "StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER, "Timings": BOOLEAN}
+    "StatorDescribePoolInput",
+    {"TableName": STRING, "Offset": INTEGER, "Timings": BOOLEAN, "Review": BOOLEAN},
 )
 PAGE: Final = 50  # An answer lists so many tables, partitions, moves, problems or reasons.
 HOTTEST: Final = 5

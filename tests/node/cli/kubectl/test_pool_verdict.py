@@ -79,3 +79,18 @@ def test_a_pod_that_hangs_is_given_up(tmp_path):
 
     assert verdict.health == "unknown"
     assert verdict.findings[0].details == (f"{LEADER}: kubectl exec did not end in time",)
+
+
+@pytest.mark.parametrize(
+    "code, printed, complaint, lacks",
+    [
+        (0, "prometheusrule.monitoring.coreos.com/stator\n", "", []),
+        (0, "", "", ["Alerts"]),
+        (1, "", 'error: the server doesn\'t have a resource type "prometheusrules"', ["Alerts"]),
+        (1, "", "Error from server (Forbidden): prometheusrules is forbidden", []),
+    ],
+)
+def test_alerts_are_lacking_only_if_that_is_known(code, printed, complaint, lacks, tmp_path):
+    verdict = verdict_of(ending(tmp_path, code, printed, complaint), view(leader=None))
+
+    assert [lack.name for lack in verdict.lacks] == lacks

@@ -15,6 +15,7 @@ from stator_node.engine.object_store.keyring import make_keys
 from support import service_clients
 from support.access.access_policies import allow, document
 from support.blackbox import ACCESS_KEY, SECRET, boto3_client, wait_for, wait_until_active
+from support.machine.certificates import Authority
 
 pytestmark = pytest.mark.long
 SECONDS_MAX = 12  # It asks for six, and its start may be slow on a busy machine.
@@ -39,6 +40,10 @@ def status(flag, **more):
     return ended.returncode, {it["name"]: it["details"] for it in told["findings"]}, told["parts"]
 
 
+def lacks(flag):
+    return [lack["name"] for lack in json.loads(stator("status", "--json", flag).stdout)["lacks"]]
+
+
 def until(flag, code, *names):
     def look():
         found = status(flag)
@@ -53,6 +58,7 @@ def test_one_process_that_is_well_then_frozen_then_gone(start_stator):
 
     well = stator("status", flag)
     assert well.returncode == 0 and well.stdout.startswith(f"Stator at {server.url} is well.\n")
+    assert lacks(flag) == ["ThreeZones", "Archive", "AccessKeys", "Tls", "Encryption"]
     assert "see `stator status`" in stator("cluster", "status", flag).stderr
 
     server.process.send_signal(signal.SIGSTOP)
@@ -62,6 +68,24 @@ def test_one_process_that_is_well_then_frozen_then_gone(start_stator):
     server.kill()
     code, found, _ = status(flag)
     assert code == 3 and "refused" in found["Unreachable"][0]
+
+
+def test_three_zones_with_all_safeguards_lack_only_their_machines(start_stator, tmp_path):
+    (tmp_path / "keys").write_text(f"{ACCESS_KEY} {SECRET}\n")
+    (tmp_path / "keys").chmod(0o600)
+    make_keys(tmp_path / "archive-keys")
+    certificate, key = Authority(tmp_path, "pool").sign("own")
+    start_stator(
+        "--zones=3",
+        f"--access-keys={tmp_path / 'keys'}",
+        f"--https-certificate={certificate}",
+        f"--https-key={key}",
+        f"--encryption-key={tmp_path / 'key'}",
+        f"--archive={(tmp_path / 'elsewhere').as_uri()}",
+        f"--archive-keys={tmp_path / 'archive-keys'}",
+    )
+
+    assert lacks(f"--folder={tmp_path / 'data'}") == ["ThreeZones"]
 
 
 def test_one_process_without_room_on_its_disk(start_stator):
@@ -136,8 +160,11 @@ def test_a_pool_with_a_frozen_node_and_then_without_a_supervisor(tmp_path):
         with closing(client_of(gateway)) as client:
             create_music(client)
         assert until(flag, 0) == until(folder, 0)
+        assert lacks(folder) == ["ThreeZones", "Archive", "AccessKeys", "Tls", "Encryption"]
 
         nodes[1].process.send_signal(signal.SIGSTOP)
+        # If it led the table, that lacks a leader before it lacks a copy.
+        wait_for(lambda: "Music" in str(status(flag)[1].get("ReplicasLacking")), "an election", 60)
         _, found, _ = until(flag, 1, "NodeSilent", "ReplicasLacking")
         assert ZONES[1] in found["NodeSilent"][0] and "Music" in found["ReplicasLacking"][0]
         nodes[1].process.send_signal(signal.SIGCONT)

@@ -2,9 +2,10 @@
 
 import pytest
 
-from node.cli.status.sample_answers import NODES, STATES, WELL, problem
+from node.cli.status.sample_answers import NODES, REVIEW, STATES, WELL, problem
 from stator_core.features.triggers.progress import DEAD_LETTERS
 from stator_node.cli.status.findings import Missing, judge
+from stator_node.cli.status.verdict import Verdict
 
 TROUBLE = {"Trouble": {"Reason": "StoreAway", "Message": "no route"}}
 TRIGGER = {"UUID": "u", "TableName": "Music", "LagSeconds": 9, "Counts": {DEAD_LETTERS: 0}}
@@ -98,3 +99,13 @@ def test_what_is_missing_is_named_and_nothing_is_called_well(answers, words):
     verdict = judge("it", WELL | answers)
 
     assert (verdict.health, verdict.findings[0].details) == ("unknown", (words,))
+
+
+def test_what_it_lacks_for_production_is_named_and_leaves_it_well():
+    pool = WELL["storage"] | {"Review": REVIEW | {"Lacks": ["Archive"]}}
+
+    verdict = judge("it", WELL | {"storage": pool})
+
+    assert (verdict.health, verdict.findings) == ("well", ())
+    assert "For production, it lacks:\n  an archive apart from" in verdict.to_text()
+    assert Verdict.from_json(verdict.to_json()) == verdict

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 import orjson
@@ -24,10 +24,15 @@ RETRY_SECONDS: Final = 1.0
 AskSupervisor = Callable[[OperationCode, bytes, float], Awaitable["Answer"]]
 
 
-async def answer_questions(counts: CallerCounts, ask: AskSupervisor) -> None:
+async def answer_questions(
+    counts: CallerCounts, ask: AskSupervisor, lacks: Sequence[str] = ()
+) -> None:
+    """Each request also names the safeguards that this gateway `lacks`."""
+    standing: Members = {"lacks": lacks} if lacks else {}
     reply: Members = {}
     while True:
-        answer = await ask(OperationCode.AWAIT_QUESTION, orjson.dumps(reply), ANSWER_SECONDS_MAX)
+        request = orjson.dumps(standing | reply)
+        answer = await ask(OperationCode.AWAIT_QUESTION, request, ANSWER_SECONDS_MAX)
         reply = {}
         if answer.status is Status.RESULT:
             if question := orjson.loads(answer.body):

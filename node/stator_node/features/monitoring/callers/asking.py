@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import count
-from typing import Final
+from typing import Final, NamedTuple
 
 import orjson
 
@@ -40,6 +40,14 @@ class Question:
     is_answered: asyncio.Event = field(default_factory=asyncio.Event)
 
 
+class Waiting(NamedTuple):
+    """A gateway's request, which is held until there is a question."""
+
+    held: Pending[bytes]
+    timer: asyncio.TimerHandle
+    lacks: list[str]  # safeguards
+
+
 class Callers:
     """`own` gives the counts of a gateway in this process, and `connected` who has a link to it."""
 
@@ -53,7 +61,7 @@ class Callers:
         self._tasks = Tasks()
         self._numbers = count(1)
         self._questions: dict[int, Question] = {}
-        self._waiting: dict[str, tuple[Pending[bytes], asyncio.TimerHandle]] = {}  # by gateway
+        self._waiting: dict[str, Waiting] = {}  # by gateway
         self._heard_at: dict[str, float] = {}  # by gateway, the longest silent first
 
     def list_callers(self, body: Body, _: Caller) -> Pending[bytes]:
@@ -75,9 +83,14 @@ class Callers:
                 question.is_answered.set()
         held: Pending[bytes] = Pending()
         timer = asyncio.get_running_loop().call_later(HOLD_SECONDS, self._release, name)
-        self._waiting[name] = held, timer
+        self._waiting[name] = Waiting(held, timer, reply.get("lacks", []))
         self._put_question(name)
         return held
+
+    def gateways_lack(self) -> set[str]:
+        """Return the safeguards that any gateway lacks which is connected now."""
+        present = self.connected() & self._waiting.keys()
+        return {safeguard for name in present for safeguard in self._waiting[name].lacks}
 
     def close(self) -> None:
         for name in list(self._waiting):
@@ -113,7 +126,7 @@ class Callers:
 
     def _release(self, name: str, question: bytes = b"{}") -> None:
         if name in self._waiting:
-            held, timer = self._waiting.pop(name)
+            held, timer, _ = self._waiting.pop(name)
             timer.cancel()
             held.resolve(question)
 

@@ -85,3 +85,15 @@ async def test_too_many_questions_at_a_time_are_throttled():
             await pool.listed()
         await waiting
         assert await pool.listed() == ({}, ["gateway-silent"])
+
+
+@in_virtual_time
+async def test_what_a_gateway_lacks_is_known_until_it_has_gone():
+    with closing(Pool("gateway-new")) as pool:
+        pool.linked.add("gateway-old")
+        pool.callers.await_question({"lacks": ["Tls"]}, Caller("gateway-old", "", ""))
+        await asyncio.sleep(1)
+        assert pool.callers.gateways_lack() == {"Tls"}
+
+        pool.linked.remove("gateway-old")
+        assert pool.callers.gateways_lack() == set()
