@@ -215,8 +215,8 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         type=lambda text: size_of(text, PROCESS_BYTES),
         metavar="SIZE",
         default=os.environ.get("STATOR_MEMORY_REQUEST") or None,
-        help="this pod's memory request in Kubernetes; without --memory, the cache grows to a "
-        "quarter of it (STATOR_MEMORY_REQUEST)",
+        help="this pod's memory request in Kubernetes; without --memory, the cache and the "
+        "write buffers are sized for it (STATOR_MEMORY_REQUEST)",
     )
     group(parser, topics.CLUSTER).add_argument(
         "--move-bytes-per-second",

@@ -44,14 +44,15 @@ def node_budget(
 ) -> MemoryBudget:
     """Return the budget of a storage node whose pod has `requested` this many bytes.
 
-    Without the setting, the cache is sized for the whole request. The write buffers do not grow,
-    because the database's log is flushed before larger ones would fill.
+    Without the setting, it is sized for the request. But the write buffers do not grow beyond
+    their default, because the database's log is flushed before larger ones would fill.
     """
     budget = MemoryBudget.of(allowance(setting, proc=proc))
     if setting or not requested:
         return budget
     of_pod = MemoryBudget.of(min([requested, *container_limits(proc)]))
-    return replace(budget, cache_bytes=max(budget.cache_bytes, of_pod.cache_bytes))
+    write_buffers_bytes = min(budget.write_buffers_bytes, of_pod.write_buffers_bytes)
+    return replace(of_pod, write_buffers_bytes=write_buffers_bytes)
 
 
 def bytes_below_limit(proc: Path = Path("/proc/self")) -> float:

@@ -59,14 +59,16 @@ def test_the_shares_leave_room(allowed):
     "setting, requested, limit, cache, buffers",
     [
         (None, None, "max", 256, 384),
-        (None, 512, "max", 256, 384),
+        (None, 512, "max", 96, 144),
+        (None, 512, 4_224 * MIB, 96, 144),
+        (None, 1_024, 512 * MIB, 96, 144),
         (None, 8_320, "max", 2_048, 384),
         (None, 8_320, 4_224 * MIB, 1_024, 384),
         (None, 8_320, 640 * MIB, 128, 192),
         (640, 8_320, "max", 128, 192),
     ],
 )
-def test_the_cache_follows_the_request_of_the_pod(
+def test_the_budget_follows_the_request_of_the_pod(
     tmp_path, setting, requested, limit, cache, buffers
 ):
     (tmp_path / "cgroup").write_text("0::/\n")
