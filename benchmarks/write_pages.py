@@ -25,6 +25,7 @@ from soak.verdict import results_in
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
 BUILDS, BILL = "docs/production/compiled-build.md", "docs/production/bill.md"
+SMALL_POOL = "docs/production/small-pool.md"
 SHAPES, SOAKS = "docs/shapes.json", "docs/soak.json"
 
 
@@ -49,6 +50,7 @@ def write(figures: Figures, folder: Path) -> None:
         README: with_blocks(README, {"headlines": headlines(figures)}),
         SIZING: with_blocks(SIZING, sizing(figures)),
         BILL: with_blocks(BILL, bill(figures)),
+        SMALL_POOL: with_blocks(SMALL_POOL, bill_tables.of_small_pool(figures["bill"])),
         BUILDS: with_blocks(BUILDS, {"builds": builds_table(figures["builds"]["lines"])}),
     }
     for name, text in texts.items():

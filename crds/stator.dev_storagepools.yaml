@@ -258,7 +258,7 @@ spec:
                         description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
-                        default: 500m
+                        default: 300m
                         x-kubernetes-validations:
                         - rule: isQuantity(self)
                           message: must be a quantity such as 500m or 10Gi
@@ -267,7 +267,7 @@ spec:
                         description: Memory.
                         minLength: 1
                         maxLength: 20
-                        default: 1Gi
+                        default: 512Mi
                         x-kubernetes-validations:
                         - rule: isQuantity(self)
                           message: must be a quantity such as 500m or 10Gi
@@ -1449,7 +1449,7 @@ spec:
                             description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
-                            default: 500m
+                            default: 150m
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi
@@ -1458,7 +1458,7 @@ spec:
                             description: Memory.
                             minLength: 1
                             maxLength: 20
-                            default: 512Mi
+                            default: 256Mi
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi
@@ -2530,7 +2530,7 @@ spec:
                             description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
-                            default: 100m
+                            default: 50m
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi
@@ -2539,7 +2539,7 @@ spec:
                             description: Memory.
                             minLength: 1
                             maxLength: 20
-                            default: 256Mi
+                            default: 192Mi
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi

@@ -273,7 +273,7 @@ spec:
                             description: CPU time, in cores.
                             minLength: 1
                             maxLength: 20
-                            default: 500m
+                            default: 300m
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi
@@ -282,7 +282,7 @@ spec:
                             description: Memory.
                             minLength: 1
                             maxLength: 20
-                            default: 1Gi
+                            default: 512Mi
                             x-kubernetes-validations:
                             - rule: isQuantity(self)
                               message: must be a quantity such as 500m or 10Gi
@@ -1466,7 +1466,7 @@ spec:
                                 description: CPU time, in cores.
                                 minLength: 1
                                 maxLength: 20
-                                default: 500m
+                                default: 150m
                                 x-kubernetes-validations:
                                 - rule: isQuantity(self)
                                   message: must be a quantity such as 500m or 10Gi
@@ -1475,7 +1475,7 @@ spec:
                                 description: Memory.
                                 minLength: 1
                                 maxLength: 20
-                                default: 512Mi
+                                default: 256Mi
                                 x-kubernetes-validations:
                                 - rule: isQuantity(self)
                                   message: must be a quantity such as 500m or 10Gi
@@ -2550,7 +2550,7 @@ spec:
                                 description: CPU time, in cores.
                                 minLength: 1
                                 maxLength: 20
-                                default: 100m
+                                default: 50m
                                 x-kubernetes-validations:
                                 - rule: isQuantity(self)
                                   message: must be a quantity such as 500m or 10Gi
@@ -2559,7 +2559,7 @@ spec:
                                 description: Memory.
                                 minLength: 1
                                 maxLength: 20
-                                default: 256Mi
+                                default: 192Mi
                                 x-kubernetes-validations:
                                 - rule: isQuantity(self)
                                   message: must be a quantity such as 500m or 10Gi

@@ -10,9 +10,5 @@ pool:
   spec:
     zones: [zone-1, zone-2, zone-3]
     volume: {size: 1Gi}
-    resources:
-      requests: {cpu: 20m, memory: 64Mi}
     gateway:
       replicas: 1
-      resources:
-        requests: {cpu: 20m, memory: 64Mi}

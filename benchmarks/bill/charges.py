@@ -22,6 +22,9 @@ UNCOMPACTED, VOLUME_FILL = 1.1, 0.75
 LOG_GIGABYTES = 0.8  # of a pod: the budgets of Raft's logs and of RocksDB's
 FREE_IOPS = 3_000  # of each gp3 volume
 
+# docs/production/small-pool.md. Its memory is no more than comes with its cores.
+SMALL_LOAD, SMALL_CORES, SMALL_VOLUME_GIBIBYTES = Load(5, 50, 250), 1.5, 25
+
 # Dollars: AWS's list prices in us-east-1. DynamoDB's are those of `stator cost`.
 CORE_HOUR = 0.045  # half of a c7i.large, with 2 GiB
 VOLUME_GIGABYTE_MONTH, IOPS_MONTH = 0.08, 0.005  # gp3
@@ -61,6 +64,15 @@ def of_stator(
         Charge("traffic between zones", crossing, "GB", BETWEEN_ZONES_GIGABYTE),
         Charge("the archive", archived.gigabytes, "GB", OBJECT_GIGABYTE_MONTH),
         Charge("its requests", requests, "million", LISTED.archive.million_requests),
+    ]
+
+
+def of_small_pool(measured: Figures) -> list[Charge]:
+    """Its pods share machines, so they and their volumes are charged for what they request."""
+    requested = {"pods": SMALL_CORES * MONTH_HOURS, "volumes": ZONES * SMALL_VOLUME_GIBIBYTES}
+    return [
+        charge._replace(amount=requested.get(charge.what, charge.amount))
+        for charge in of_stator(measured, SMALL_LOAD)
     ]
 
 

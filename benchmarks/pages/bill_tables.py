@@ -22,7 +22,7 @@ from stator_core.features.backups.archive.schedule import INTERVAL_SECONDS_MAX
 
 LOADS = {
     "the example": EXAMPLE,
-    "a small pool": EXAMPLE.times(0.05),
+    "a twentieth": EXAMPLE.times(0.05),
     "mostly reads": Load(1_000, 1_000, 50_000),
 }
 DYNAMODB = {"DynamoDB, provisioned": charges.provisioned, "DynamoDB, on demand": charges.on_demand}
@@ -83,7 +83,18 @@ def below(load: Load | None) -> str:
 
 
 def bill(measured: Figures) -> str:
-    lines = of_stator(measured, EXAMPLE)
+    return _bill(of_stator(measured, EXAMPLE))
+
+
+def of_small_pool(measured: Figures) -> dict[str, str]:
+    provisioned, on_demand = (total(of(charges.SMALL_LOAD)) for of in DYNAMODB.values())
+    return {
+        "price": f"{_bill(charges.of_small_pool(measured))}\n\nDynamoDB takes ${provisioned} "
+        f"for this load with provisioned units, and ${on_demand} on demand."
+    }
+
+
+def _bill(lines: list[Charge]) -> str:
     rows = [*map(_priced, lines), ["**a month**", "", "", f"**{whole(total(lines))}**"]]
     return text_table(("", "$ for each", "in a month", "$"), rows)
 
@@ -99,7 +110,7 @@ def example(measured: Figures) -> str:
     def row(name: str, tier: Tier, size: str) -> list[str]:
         return [
             f"{tier.pods} {name}",
-            f"1 core, {size}",
+            size,
             f"{whole(tier.writes)} \N{MULTIPLICATION SIGN} {tier.write_milliseconds:.2f} ms",
             f"{whole(tier.reads)} \N{MULTIPLICATION SIGN} {tier.read_milliseconds:.2f} ms",
             f"{whole(tier.scrub_milliseconds)} ms",
@@ -109,8 +120,8 @@ def example(measured: Figures) -> str:
         ]
 
     rows = [
-        row("storage pods", pool.storage, f"2Gi, {charges.volume_gigabytes(measured, pool)} GB"),
-        row("gateways", pool.gateways, "512Mi"),
+        row("storage pods", pool.storage, f"1 core, {charges.volume_gigabytes(measured, pool)} GB"),
+        row("gateways", pool.gateways, "1 core"),
     ]
     columns = "", "each has", "writes", "cold reads", "scrubs", "archive", "at rest", "in a second"
     write, read = map(milliseconds, request_milliseconds(pool))

@@ -30,8 +30,8 @@ operator:
   volumeGroup: 65532
   resources:
     requests:
-      cpu: 50m
-      memory: 128Mi
+      cpu: 25m
+      memory: 160Mi
     limits:
       memory: 512Mi
   nodeSelector: {}
@@ -102,9 +102,8 @@ pool:
     #   tlsSecretName: default-tls  # A Service that leaves the cluster needs TLS.
     #   service: {type: LoadBalancer, dnsNames: [dynamodb.example.com]}
     #   shutdownDelaySeconds: 30
-    # A ResourceQuota may demand limits here, in `resources` and in `gateway.resources`.
-    # supervisor:
-    #   resources: {limits: {cpu: "1", memory: 1Gi}}
+    # A ResourceQuota may demand limits in `resources`, `gateway.resources` and `supervisor.resources`.
+    # docs/production/sizing.md has the pods' sizes.
     # Where pods run. A term without a labelSelector counts the pods of the same component.
     # priorityClassName: database
     # topologySpreadConstraints:

@@ -1,4 +1,4 @@
-# One storage pod in each of three zones, and a gateway, sized for a laptop.
+# One storage pod in each of three zones, and one gateway.
 apiVersion: stator.dev/v1alpha1
 kind: StoragePool
 metadata:
@@ -8,9 +8,5 @@ spec:
   zones: [zone-1, zone-2, zone-3]
   podsPerZone: 1
   volume: {size: 10Gi}
-  resources:
-    requests: {cpu: 20m, memory: 64Mi}
   gateway:
     replicas: 1
-    resources:
-      requests: {cpu: 20m, memory: 64Mi}

@@ -12,6 +12,7 @@ import pytest
 
 from docs.pages import ROOT, table_rows
 
+SMALL_POOL = "docs/production/small-pool.md"
 PAGE, FIGURES, SIZING = "docs/performance.md", "docs/performance.json", "docs/production/sizing.md"
 BUILDS, BILL = "docs/production/compiled-build.md", "docs/production/bill.md"
 
@@ -29,7 +30,7 @@ def write_pages(figures: Path, folder: Path) -> None:
 def test_each_page_has_the_figures_of_the_run(tmp_path: Path) -> None:
     write_pages(ROOT / FIGURES, tmp_path)
 
-    for name in (PAGE, "docs/performance.svg", "README.md", SIZING, BILL, BUILDS):
+    for name in (PAGE, "docs/performance.svg", "README.md", SIZING, BILL, BUILDS, SMALL_POOL):
         assert text_of(name) == text_of(name, tmp_path), f"`make bench-pages` writes {name}"
 
 

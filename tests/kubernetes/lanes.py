@@ -29,6 +29,7 @@ LANES = {
         "test_cluster.py",
         "test_image.py",
         "test_install_page.py",
+        "test_small_pool_page.py",
         "test_teams_in_a_cluster.py",
         "test_issuer_change_in_a_cluster.py",
         "test_restores_in_a_cluster.py",

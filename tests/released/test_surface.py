@@ -25,6 +25,8 @@ ACCEPTED = {
         ("region.service", SCHEME_NEEDS_CLASS),
     )
 }
+POOL_SPECS = "StoragePool.spec", "Table.spec.storage"
+SMALLER_REQUESTS = "pods request what they were measured to use, and stored objects keep theirs"
 NEVER_WORKED = "the pool refused it later; kubernetes/without_nodes/test_verdicts.py shows that"
 SCALED = [
     f"Table.spec{part}.autoScaling.{direction}.schedules[]"
@@ -50,6 +52,15 @@ ACCEPTED |= {
     f"{RESOURCE} Table.spec.resourcePolicy: allOf {check}": NEVER_WORKED
     for check in RESOURCE_POLICY_CHECKS["allOf"]
 }
+ACCEPTED |= {
+    f"{RESOURCE} {pods}.resources.requests.{amount}: default": SMALLER_REQUESTS
+    for pods in (
+        "Cache.spec",
+        *(f"{spec}{part}" for spec in POOL_SPECS for part in ("", ".gateway", ".supervisor")),
+    )
+    for amount in ("cpu", "memory")
+}
+ACCEPTED["chart values.operator: default"] = "the operator requests what it was measured to use"
 ACCEPTED["python stator_node.client.RetryPolicy.__init__: default"] = (
     "a call is tried until its timeout, since five attempts do not outlast an election"
 )

@@ -115,7 +115,7 @@ spec:
                         description: CPU time, in cores.
                         minLength: 1
                         maxLength: 20
-                        default: 500m
+                        default: 150m
                         x-kubernetes-validations:
                         - rule: isQuantity(self)
                           message: must be a quantity such as 500m or 10Gi
@@ -124,7 +124,7 @@ spec:
                         description: Memory.
                         minLength: 1
                         maxLength: 20
-                        default: 512Mi
+                        default: 256Mi
                         x-kubernetes-validations:
                         - rule: isQuantity(self)
                           message: must be a quantity such as 500m or 10Gi

@@ -3,5 +3,3 @@
 pool:
   spec:
     volume: {size: 128Gi, storageClassName: stator-premium-lrs}
-    resources:
-      requests: {cpu: "1", memory: 2Gi}

@@ -4,5 +4,3 @@ pool:
     # Use your subnets' zones. With Karpenter or Auto Mode, they may have no node yet.
     zones: [eu-west-1a, eu-west-1b, eu-west-1c]
     volume: {size: 100Gi, storageClassName: stator-gp3}
-    resources:
-      requests: {cpu: "1", memory: 2Gi}

@@ -6,5 +6,3 @@ pool:
     # Machines that take only Hyperdisk, such as N4, need a class of the type hyperdisk-balanced.
     # Google Cloud encrypts every disk.
     volume: {size: 100Gi, storageClassName: premium-rwo}
-    resources:
-      requests: {cpu: "1", memory: 2Gi}

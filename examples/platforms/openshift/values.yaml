@@ -6,5 +6,3 @@ pool:
   spec:
     # Name a class of encrypted volumes, such as gp3-csi on AWS.
     volume: {size: 100Gi, storageClassName: encrypted}
-    resources:
-      requests: {cpu: "1", memory: 2Gi}

@@ -9,7 +9,7 @@ from stator_core.features.cache.clusters.records import TTL_MILLIS
 from stator_core.features.cache.clusters.site import CLUSTER_NODES_MAX, TTL_MILLIS_MAX
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
 from stator_operator.resources.pool_schema.placement import LABEL_VALUE_CHARACTERS_MAX
-from stator_operator.resources.pool_schema.resources import resources
+from stator_operator.resources.pool_schema.resources import GATEWAY_REQUESTS, resources
 from stator_operator.resources.schema import (
     Boolean,
     Integer,
@@ -59,7 +59,9 @@ _SPEC = Structure(
             default="256Mi",
         ),
         "resources": replace(
-            resources("What a pod has on top of `memory`. Default: a gateway's.", "500m", "512Mi"),
+            resources(
+                "What a pod has on top of `memory`. Default: a gateway's.", **GATEWAY_REQUESTS
+            ),
             default=None,
         ),
         "itemTtlMillis": Integer(

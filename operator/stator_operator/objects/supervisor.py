@@ -32,7 +32,7 @@ from stator_operator.objects.stateful_set import (
     FRAMES_PORT,
     seeds,
 )
-from stator_operator.resources.pool_schema.supervisor import SUPERVISOR_REQUESTS
+from stator_operator.resources.pool_schema.resources import SUPERVISOR_REQUESTS
 from stator_operator.resources.storage_pool import Kinesis, Pool
 
 OPERATOR_PORT = 8_004  # JSON over HTTP; the operator alone connects there

@@ -29,7 +29,7 @@ from stator_operator.resources.pool_schema.placement import (
 )
 from stator_operator.resources.pool_schema.pods import POD_FIELDS
 from stator_operator.resources.pool_schema.region import REGION
-from stator_operator.resources.pool_schema.resources import resources
+from stator_operator.resources.pool_schema.resources import STORAGE_REQUESTS, resources
 from stator_operator.resources.pool_schema.scaling import (
     PODS_PER_ZONE_MAX,
     STORAGE_SCALING,
@@ -111,7 +111,7 @@ SPEC = Structure(
         "autoScaling": STORAGE_SCALING,
         "moves": MOVES,
         "volume": VOLUME,
-        "resources": resources("What a storage pod has.", "500m", "1Gi"),
+        "resources": resources("What a storage pod has.", **STORAGE_REQUESTS),
         "image": Text("The image of all pods. Without it, the operator's own.", 512, 1),
         "formatLevel": Integer(
             "Finalizes an upgrade: once all pods are new, the data is raised to this format level."

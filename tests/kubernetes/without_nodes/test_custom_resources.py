@@ -131,7 +131,7 @@ def test_what_was_not_said_is_filled_in(kubectl: Kubectl, proxy: Proxy, namespac
     assert spec["storage"]["podsPerZone"] == 1
     assert spec["storage"]["zoneKey"] == "topology.kubernetes.io/zone"
     assert spec["storage"]["gateway"]["replicas"] == 3
-    assert spec["storage"]["resources"]["requests"] == {"cpu": "500m", "memory": "1Gi"}
+    assert spec["storage"]["resources"]["requests"] == {"cpu": "300m", "memory": "512Mi"}
 
 
 def test_pools_and_tables_are_scaled_like_everything_else(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from stator_operator.resources.pool_schema.placement import scheduling_fields
 from stator_operator.resources.pool_schema.pods import metadata_fields
-from stator_operator.resources.pool_schema.resources import resources
+from stator_operator.resources.pool_schema.resources import GATEWAY_REQUESTS, resources
 from stator_operator.resources.pool_schema.scaling import (
     GATEWAY_SCALING,
     GATEWAYS_DEFAULT,
@@ -34,7 +34,7 @@ GATEWAY = Structure(
             GATEWAYS_DEFAULT,
         ),
         "autoScaling": GATEWAY_SCALING,
-        "resources": resources("What a gateway pod has.", "500m", "512Mi"),
+        "resources": resources("What a gateway pod has.", **GATEWAY_REQUESTS),
         "tlsSecretName": object_name(
             "The Secret (kubernetes.io/tls) of the certificate that clients are shown; without it"
             " gateways speak plainly. POOL-tls is the pool's own, which its ca.crt verifies."

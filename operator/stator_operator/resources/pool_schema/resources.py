@@ -4,6 +4,11 @@ from __future__ import annotations
 
 from stator_operator.resources.schema import Structure, quantity
 
+# What the pods of docs/production/small-pool.md were measured to need, with room to spare.
+STORAGE_REQUESTS = {"cpu": "300m", "memory": "512Mi"}
+GATEWAY_REQUESTS = {"cpu": "150m", "memory": "256Mi"}
+SUPERVISOR_REQUESTS = {"cpu": "50m", "memory": "192Mi"}
+
 
 def resources(description: str, cpu: str, memory: str) -> Structure:
     """Return the schema of a container's resources. `cpu` and `memory` are the default requests."""

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from stator_operator.resources.pool_schema.resources import resources
+from stator_operator.resources.pool_schema.resources import SUPERVISOR_REQUESTS, resources
 from stator_operator.resources.schema import Structure
-
-SUPERVISOR_REQUESTS = {"cpu": "100m", "memory": "256Mi"}
 
 SUPERVISOR = Structure(
     "The two pods that change tables and place partitions.",
