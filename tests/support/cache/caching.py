@@ -36,10 +36,10 @@ MUSIC = {
 class CacheOf:
     """`await role.start()` subscribes it."""
 
-    def __init__(self, view, router, clock, chance, **rules):
+    def __init__(self, view, router, clock, chance, calls=None, **rules):
         self.view = view
         self.node = GatewayCache(CacheSettings(CacheRules(**rules), None, 0), "", is_tls=False)
-        calls, link = PartitionCalls(view, clock, chance), ControlLink(lambda _: None)
+        calls, link = calls or PartitionCalls(view, clock, chance), ControlLink(lambda _: None)
         self.role = GatewayRole(SETTINGS, view, link, {}, Sources(), clock)
         self.node.attach_to_cluster(self.role, None, calls)
         self.role.assemble(router)

@@ -13,7 +13,7 @@ class ScriptedCalls:
     """Each table is one partition. `answer(code, identifier, body)` returns bytes, or raises."""
 
     def __init__(self, answer):
-        self.answer, self.sent, self.once = answer, [], set()
+        self.answer, self.sent, self.once, self.recent = answer, [], set(), None
         self.clock, self.chance, self.loop = LoopClock(), float, asyncio.get_running_loop()
         self.view = SimpleNamespace(
             partition_of=lambda *_: None,

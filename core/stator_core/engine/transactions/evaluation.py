@@ -15,6 +15,7 @@ from stator_core.engine.partitions.partition import NOTHING, Evaluation, View, e
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.meter import Meter
 from stator_core.errors import DynamoDBError, TransactionConflictException
+from stator_core.model.feeds.index_keys import changed_keys, to_text
 from stator_core.model.formats.transaction_format import (
     DIVIDED_LOCK_SECONDS,
     LOCK,
@@ -69,6 +70,15 @@ class ActionResults:
     def answers(self) -> list[dict[str, Any]]:
         return [
             {} if each.answer == NOTHING else orjson.loads(each.answer) for each in self.evaluations
+        ]
+
+    def index_keys(self, view: View) -> Sequence[str]:
+        """Return the keys that each action changes in indexes that follow the feed."""
+        if not (view.feeds_indexes and any(done.index_changes for done in self.evaluations)):
+            return ()
+        return [
+            "" if done.unchanged else to_text(changed_keys(done.index_changes))
+            for done in self.evaluations
         ]
 
 

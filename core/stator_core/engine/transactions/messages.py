@@ -43,6 +43,7 @@ class Verdict:
     answers: Sequence[dict[str, Any]] = ()
     reasons: Sequence[Reason | None] = ()
     is_contended: bool = False  # Others may wait for these locks.
+    index_keys: Sequence[str] = ()  # that each of the step's own actions changes, if any does
 
 
 class Votes(NamedTuple):
@@ -115,7 +116,8 @@ def attempt_of(body: bytes) -> tuple[Attempt, bool]:
 def read_verdict(body: bytes) -> Verdict:
     told = orjson.loads(body)
     outcome, is_contended = Outcome(told["outcome"]), told["is_contended"]
-    return Verdict(outcome, told["stamp"], told["answers"], told["reasons"], is_contended)
+    answers, reasons, index_keys = told["answers"], told["reasons"], tuple(told["index_keys"])
+    return Verdict(outcome, told["stamp"], answers, reasons, is_contended, index_keys)
 
 
 def finish_body(finishes: Sequence[Finish]) -> bytes:

@@ -88,7 +88,8 @@ def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) 
     if any(trial.reasons):
         return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
     locks = [records.lock_write(_lock(each, attempt, stamp)) for each in trial.evaluations]
-    return locks, Verdict(Outcome.DONE, stamp, trial.answers())
+    changed = trial.index_keys(write_view.view)
+    return locks, Verdict(Outcome.DONE, stamp, trial.answers(), index_keys=changed)
 
 
 def decide(
@@ -133,7 +134,9 @@ def decide(
     if has_token:
         memo = Memo(write_view.now + TOKEN_SPAN, attempt.fingerprint, _receipt(answers))
         writes.append(records.memo_write(token_key, memo))
-    return writes, Verdict(Outcome.DONE, stamp, answers)
+    return writes, Verdict(
+        Outcome.DONE, stamp, answers, index_keys=trial.index_keys(write_view.view)
+    )
 
 
 def resolution_of(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> int:

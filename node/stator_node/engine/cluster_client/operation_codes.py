@@ -25,6 +25,7 @@ class OperationCode(IntEnum):
     READ_TOGETHER = 14
     AWAITED_TABLES = 15
     WRITE_ONCE = 16  # its body: `transactions/remembered_writes.py`
+    AWAIT_INDEX = 17  # `routing/index_waits.py`
     IS_INDEXED = 21  # these three: `jobs/item_sinks.py`
     LOAD = 22
     BULK_PUT = 23

@@ -34,6 +34,7 @@ from stator_core import errors
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.map import PartitionMap
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.model.feeds import index_keys
 from stator_core.model.keys.bounds import Bound, bounds_of
 from stator_core.services import ServiceError
 from stator_node.engine.cluster_client.catalog_copy import NO_CATALOG, denial_of, is_denial, name_in
@@ -78,6 +79,7 @@ _SCAN: Final = OperationCode.SCAN
 _BY_NAME: Final[frozenset[int]] = frozenset((*NAMES, *NAMELESS))
 _NO_AGES: Final[Mapping[str, int | None]] = {}
 _NOBODY: Final[frozenset[str]] = frozenset()
+_NAMES_INDEX_KEYS: Final = index_keys.MARK
 
 
 class Scattered(Exception):
@@ -321,6 +323,9 @@ class PartitionCall(Pending[bytes]):
             places = None if self._operation is _SCAN else self._places
             recent.note_seen(self._partition.partition_id, places, now)
         if status is RESULT:
+            if self._is_write and body.startswith(_NAMES_INDEX_KEYS):
+                changed, body = index_keys.detach(body)
+                self._note_index_keys(changed)
             if now - self._began >= SLOW_REQUESTS.noted_seconds:
                 self._note_long(now - self._began, second)
             self.resolve(body)
@@ -330,6 +335,12 @@ class PartitionCall(Pending[bytes]):
             self._refused(refused_error(body))
         else:
             self._missed(second or self._node_id, status, body)
+
+    def _note_index_keys(self, changed: list[bytes]) -> None:
+        """The source is the partition's first hash, because a split leaves the feed there."""
+        if (recent := self._calls.recent) is not None:
+            sources = (self._partition.range.start,)
+            recent.index_keys.note(changed, sources, self._calls.clock.monotonic())
 
     def fail(self, error: BaseException) -> None:
         if (seconds := self._calls.clock.monotonic() - self._began) >= SLOW_REQUESTS.noted_seconds:
@@ -391,6 +402,9 @@ class PartitionCall(Pending[bytes]):
             view.learn(body)
             self._again(at_once=self._tries <= 2)
         elif status is Status.UNKNOWN and self._is_write:
+            # The client's next attempt may find the item written, and so change no index key.
+            if (table := view.tables.get(self._partition.table_name)) is not None:
+                self._note_index_keys(index_keys.any_keys(table))
             self.fail(InternalServerError(UNKNOWN_OUTCOME))
         elif "name" in members and self._is_refused(node_id, body):
             self._refused(refused_error(body))

@@ -21,6 +21,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
 
+from stator_node.engine.cluster_client.recent_index_keys import RecentIndexKeys
+
 RECENT_SECONDS: Final = 0.5
 BEHIND_SECONDS: Final = 0.05  # how long a replica that was behind is not asked again
 SLOTS: Final = 1 << 16
@@ -49,6 +51,7 @@ class RecentKeys:
     """One per gateway. `places` are hashes of partition keys, or None for a whole partition."""
 
     def __init__(self) -> None:
+        self.index_keys = RecentIndexKeys()
         self._written = array("d", [-math.inf]) * SLOTS
         self._seen = array("d", [-math.inf]) * SLOTS
         self._partitions: dict[int, _Times] = {}
@@ -100,6 +103,10 @@ class RecentKeys:
     def note_behind(self, partition_id: int, now: float) -> None:
         if (times := self._partitions.get(partition_id)) is not None:
             times.behind = now
+
+    def forget(self, partition_id: int) -> None:
+        """Let the nearest replica answer for a partition whose leader may hang."""
+        self._partitions.pop(partition_id, None)
 
     def _add(self, partition_id: int, now: float) -> _Times:
         if len(self._partitions) >= self._partitions_max:

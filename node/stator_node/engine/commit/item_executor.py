@@ -20,6 +20,7 @@ from stator_core.clock import HybridClock, stamp_at
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import (
     NOTHING,
+    Evaluation,
     View,
     WriteRequest,
     answer_get,
@@ -39,6 +40,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.limits import READ_UNIT_BYTES
+from stator_core.model.feeds import index_keys
 from stator_core.model.formats.item_format import contents_of, payload_and_size, size_of
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import PREFIX_BYTES, identifier_of
@@ -188,7 +190,14 @@ class ItemExecutor:
         identifier = table.identifier
         writes[identifier] = writes.get(identifier, 0) + 1
         group = commit.stage(evaluation.key, evaluation.value, evaluation.beside)
-        return commit.answer_after(group, evaluation.answer)
+        return commit.answer_after(group, self.answer_to(evaluation))
+
+    def answer_to(self, evaluation: Evaluation) -> bytes:
+        """Return a write's answer. For a gateway it also names the changed index keys."""
+        if not (evaluation.index_changes and self.view.feeds_indexes):
+            return evaluation.answer
+        changed = index_keys.changed_keys(evaluation.index_changes)
+        return index_keys.attach(changed, evaluation.answer)
 
     def reads_of(self, table: Table, request: WriteRequest) -> Sequence[PointRead]:
         """Return the keys that `write` may read from the store."""

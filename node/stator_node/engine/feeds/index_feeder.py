@@ -31,7 +31,7 @@ from functools import partial
 
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.state import LOCAL_INDEXES, FeedCursor, index_consumer
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
@@ -52,6 +52,7 @@ from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.interfaces import Operation
 from stator_node.iteration_share import IterationShare
+from stator_node.pending import Pending, as_pending
 
 logger = logging.getLogger(__name__)
 
@@ -70,6 +71,8 @@ SAVE_SECONDS = 120.0
 BUSY_SAVE_SECONDS = 1.0
 UNSAVED_BYTES_MAX = 256 * ENTRY_BYTES  # Each change counts ENTRY_BYTES more than its size.
 EXAMINED_BYTES_MAX = 1 << 20  # Counted likewise. The consumers read a larger batch in slices.
+AWAITED_SECONDS = 0.25  # No gateway waits longer for a delivery.
+BEHIND = "The index is behind its table."
 
 assert SAVE_SECONDS + 2 * index_entries.BATCH_SECONDS_MAX < index_entries.TOMBSTONE_SECONDS
 
@@ -87,7 +90,7 @@ class IndexFeeder:
         self._lag_seconds_max = LAG_SECONDS_MAX
         self._global: Consumers[IndexConsumer] = Consumers()
         self._local: Consumers[LocalIndexFilling] = Consumers()
-        self._looked_at = -LOOK_SECONDS
+        self._looked_at: dict[int, float] = {}  # by index
         self.fill_turns = machine.part(FillTurns)()
         self.share = IterationShare(host.loop)  # One write may wake twenty consumers.
 
@@ -142,6 +145,16 @@ class IndexFeeder:
                         return index
         return None
 
+    def delivery(self, partition_id: int, identifier: int) -> Pending[bytes]:
+        """Answer once an index has all changes that are in a led partition's feed by now.
+
+        Raises, or fails with, NotLeading. Fails with ServiceUnavailable after AWAITED_SECONDS.
+        """
+        consumer = self._global.get(partition_id, index_consumer(identifier))
+        if consumer is None or not consumer.is_current():
+            raise NotLeading
+        return consumer.delivery()
+
     def reached(self, partition_id: int, saved: FeedCursor) -> FeedCursor:
         """Return how far an index has been fed, which may be ahead of its saved cursor."""
         consumer = self._global.get(partition_id, saved.name)
@@ -178,7 +191,7 @@ class IndexFeeder:
             partition = known.partition_of_key(entry.key)
             parts.setdefault(-1 if partition is None else partition.partition_id, []).append(entry)
         if -1 in parts:
-            await self._look()
+            await self._look(identifier)
             return False
         sends = (
             self._send(identifier, part[at : at + REQUEST_ENTRIES_MAX], sent_at)
@@ -187,7 +200,7 @@ class IndexFeeder:
         )
         done = await asyncio.gather(*sends)
         if not all(done):
-            await self._look()
+            await self._look(identifier)
         return all(done)
 
     async def _send(self, identifier: int, entries: list[IndexEntry], sent_at: int) -> bool:
@@ -200,13 +213,16 @@ class IndexFeeder:
             return False
         return True
 
-    async def _look(self) -> None:
-        """Refresh the view of the cluster, with pauses of LOOK_SECONDS."""
-        pause = self._looked_at + LOOK_SECONDS - self._clock.monotonic()
-        if pause > 0:
-            await asyncio.sleep(pause)
-        self._looked_at = self._clock.monotonic()
-        await self._view.poll()
+    async def _look(self, identifier: int) -> None:
+        """Refresh the view of the cluster, at most once in LOOK_SECONDS for each index.
+
+        With one limit for all, the first change of a second index would outlast a Query's wait.
+        """
+        now = self._clock.monotonic()
+        self._looked_at = {of: at for of, at in self._looked_at.items() if now < at + LOOK_SECONDS}
+        if identifier not in self._looked_at:
+            self._looked_at[identifier] = now
+            await self._view.poll()
 
 
 class IndexConsumer(BatchConsumer):
@@ -232,6 +248,8 @@ class IndexConsumer(BatchConsumer):
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()
+        # The answers that wait for a delivery, each with the timestamp that it needs.
+        self._awaited: dict[Pending[bytes], tuple[int, asyncio.TimerHandle]] = {}
         self._rounds = IndexRounds(self.reader, feeder.resources, feeder.file_sink, self._deliver)
         # The last round's result and timestamp, until the changes up to that timestamp are
         # delivered.
@@ -266,6 +284,35 @@ class IndexConsumer(BatchConsumer):
 
     def _waited_seconds(self) -> float:
         return (self._feeder.now_milliseconds() - milliseconds_of(self._oldest)) / 1000
+
+    def delivery(self) -> Pending[bytes]:
+        stamp = self.reader.last_stamp(self.position.delivered)
+        if stamp <= self.position.delivered:
+            return as_pending(b"")
+        answer: Pending[bytes] = Pending()
+        late = partial(self._end_wait, answer, ServiceUnavailable(BEHIND))
+        self._awaited[answer] = stamp, asyncio.get_running_loop().call_later(AWAITED_SECONDS, late)
+        return answer
+
+    def _delivered_until(self, stamp: int) -> None:
+        for answer, (needed, _) in list(self._awaited.items()):
+            if needed <= stamp:
+                self._end_wait(answer, None)
+
+    def _end_wait(self, answer: Pending[bytes], error: Exception | None) -> None:
+        _, timer = self._awaited.pop(answer)
+        timer.cancel()
+        if error is None:
+            answer.resolve(b"")
+        else:
+            answer.fail(error)
+
+    async def run(self) -> None:
+        try:
+            await super().run()
+        finally:
+            for answer in list(self._awaited):
+                self._end_wait(answer, NotLeading())  # The gateway asks the next leader.
 
     async def step(self) -> None:
         await self._feeder.share.give_way()
@@ -303,6 +350,7 @@ class IndexConsumer(BatchConsumer):
     def pass_over(self, stamp: int, size: int) -> None:
         """Move a resting consumer past changes that have no entry for its index."""
         self.position.advance(stamp)
+        self._delivered_until(stamp)
         before, self._unsaved_bytes = self._unsaved_bytes, self._unsaved_bytes + size
         if not before or before < UNSAVED_BYTES_MAX <= self._unsaved_bytes:
             self.news.set()  # Its next step sets the time of the save.
@@ -328,6 +376,7 @@ class IndexConsumer(BatchConsumer):
             entries += index_entries.entries_of_change(*described, change_format.decode(key, value))
         self.waiting = count
         await self._deliver(entries)
+        self._delivered_until(changes.until)
         if self._unsaved_bytes >= UNSAVED_BYTES_MAX:
             self.position.save_by(self.now() + BUSY_SAVE_SECONDS)
         if changes.is_all:

@@ -28,6 +28,7 @@ from stator_core.model.expressions.translated import (
     START_PLACE,
     Translated,
 )
+from stator_core.model.feeds import index_keys
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.keys.bounds import bound_from_text
@@ -313,7 +314,18 @@ class ItemOperations:
             written = as_pending(in_steps(write_in_portions(self._executor, self._serving, writes)))
         else:
             written = self._executor.write_all(writes)
-        return then(written, partial(batch_write_answer, request, tables))
+        return then(written, partial(_batch_answer_with_index_keys, request, tables))
+
+
+def _batch_answer_with_index_keys(
+    request: BatchWriteItem, tables: list[Table], answers: list[bytes]
+) -> bytes:
+    if index_keys.MARK not in [answer[:1] for answer in answers]:
+        return batch_write_answer(request, tables, answers)
+    parts = list(map(index_keys.detach, answers))
+    changed = [key for named, _ in parts for key in named]
+    merged = batch_write_answer(request, tables, [answer for _, answer in parts])
+    return index_keys.attach(changed, merged)
 
 
 def _take_part(guard: KeyGuard, read: RangeRead, body: dict[str, Any]) -> None:

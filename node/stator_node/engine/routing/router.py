@@ -22,7 +22,7 @@ from stator_core.errors import (
 )
 from stator_core.json_types import Body
 from stator_core.model.keys import keys
-from stator_core.model.keys.key_format import hash_of
+from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of
 from stator_core.requests.items import (
     delete_item,
     get_item,
@@ -38,6 +38,7 @@ from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.engine.routing.batches import Batches
+from stator_node.engine.routing.index_waits import IndexWaits
 from stator_node.engine.routing.page_calls import (
     PARTITION_RETRY_SECONDS,
     PARTITION_TRIES_MAX,
@@ -48,7 +49,7 @@ from stator_node.engine.transactions.coordinator import Coordinator
 from stator_node.engine.transactions.deduplication import Deduplication, NamedWrite
 from stator_node.engine.transactions.remembered_writes import message_of
 from stator_node.interfaces import ApiOperation, Caller, Clock
-from stator_node.pending import Pending
+from stator_node.pending import Pending, after
 
 # Bound once, because an enumeration's members cost a lookup by name each time.
 _PLAIN_GET: Final = OperationCode.PLAIN_GET
@@ -65,14 +66,17 @@ class ClusterRouter:
         partition_calls: PartitionCalls,
         others: Mapping[str, ApiOperation],
         table_clock: Clock | None = None,
+        index_waits: IndexWaits | None = None,
     ) -> None:
         """`others` are the operations on tables and streams by name.
 
-        `table_clock` is the leaders' time, if `--test-clock` may have moved that.
+        `table_clock` is the leaders' time, if `--test-clock` may have moved that. `index_waits`
+        are another router's, if the gateway's writes pass that one.
         """
         self._view = view
         self._calls = partition_calls
         self._engine = Coordinator(partition_calls)
+        self._index_waits = index_waits or IndexWaits(partition_calls)
         self._others = {
             **others,
             **TransactionOperations(view.serving, self._engine).operations(),
@@ -147,7 +151,11 @@ class ClusterRouter:
         table = self._view.serving(request.table_name)
         read = request.bind(table)
         if read.index is not None and read.index.is_global:
-            return index_query(self._calls, body, read)
+            prefix = read.ranges[0][0][:PREFIX_BYTES]
+            wait = self._index_waits.before_query(table.identifier, prefix)
+            if wait is None:
+                return index_query(self._calls, body, read)
+            return after(wait, partial(index_query, self._calls, body, read))
         return self._calls.send(
             table.identifier,
             (hash_of(read.ranges[0][0]) if read.ranges else 0,),

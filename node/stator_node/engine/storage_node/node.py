@@ -149,7 +149,7 @@ class Node:
         self.expiries = ClusterExpiries(host, feeder, items.writes, deletions, ttl_round_seconds)
         reports = ReplicaReports(host, loads, items.read_positions, feeder, self.expiries)
         self.requests = requests = NodeRequests(host, items, loads, self.members, reports)
-        items.register(item_requests.kinds(host, items.read_positions))
+        items.register(item_requests.kinds(host, items.read_positions, feeder))
         for kinds in (replica_requests, member_requests, range_requests):
             requests.register(kinds.handlers(host))
         items.register(system_requests.kinds(clock))

@@ -44,6 +44,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionInProgressException,
 )
+from stator_core.model.feeds import index_keys
 from stator_core.model.formats.transaction_format import (
     ANCHOR_BYTES,
     DIVIDED_LOCK_SECONDS,
@@ -51,6 +52,7 @@ from stator_core.model.formats.transaction_format import (
     QUICK_LOCK_SECONDS,
     Attempt,
 )
+from stator_core.model.keys.key_format import hash_of
 from stator_core.model.sizes import OLD_ITEMS_BYTES_MAX, STEP_BYTES_MAX
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions import units
@@ -145,18 +147,22 @@ class Coordinator:
             if verdict.outcome is Outcome.DONE and (run.is_slow or run.is_divided):
                 # Its locks end slowly too, and the client's next write should not meet them.
                 await run.finish(verdict.stamp)
+                self._note_index_keys(run.index_keys)
                 return Written(verdict.answers)
             if verdict.outcome is Outcome.DONE:
                 # The client need not wait, because a request that meets a lock asks the primary.
                 self._finish_later(run.finishes(verdict.stamp), clock.monotonic() - started)
                 if run.is_contended:
                     self._finish()
+                self._note_index_keys(run.index_keys)
                 return Written(verdict.answers)
             if verdict.outcome is Outcome.CANCELLED:
                 await run.finish(CANCELLED)
                 raise tokens.cancellation_of(run.reasons)
             await run.finish(ABORTED)
             if verdict.outcome is Outcome.REPLAYED:
+                changed = [(action, index_keys.any_keys(action.table)) for action in actions]
+                self._note_index_keys(changed)
                 return Written(verdict.answers or units.without_receipt(actions), replayed=True)
             if verdict.outcome is Outcome.IN_PROGRESS:
                 raise TransactionInProgressException(tokens.IN_PROGRESS)
@@ -169,6 +175,17 @@ class Coordinator:
             if clock.monotonic() >= deadline:
                 break
         raise ServiceUnavailable(TOO_SLOW)
+
+    def _note_index_keys(self, changed: Sequence[tuple[Action, list[bytes]]]) -> None:
+        """Note a commit's index keys. An item's own hash is a source too, for it may be locked."""
+        recent, view = self._calls.recent, self._calls.view
+        if recent is None:
+            return
+        for action, keys in changed:
+            place = hash_of(action.key)
+            partition = view.partition_of(action.table.identifier, place)
+            sources = (place,) if partition is None else (partition.range.start, place)
+            recent.index_keys.note(keys, sources, self._calls.clock.monotonic())
 
     def _is_heavy_for_a_partition(self, actions: Sequence[Action]) -> bool:
         if sum(_weights(actions)) <= UNDIVIDED_BYTES:
@@ -226,6 +243,7 @@ class AttemptRun:
         self.is_contended = False  # Other requests may be waiting for its locks.
         self.reasons: list[Reason | None] = [None] * len(actions)
         self.anchors: dict[bytes, None] = {}
+        self.index_keys: list[tuple[Action, list[bytes]]] = []  # that a commit changes
 
     async def to_verdict(self) -> Verdict:
         """Prepare and decide. Raises DynamoDBError.
@@ -340,6 +358,7 @@ class AttemptRun:
                 return []
             for number, told in zip(part, verdict.answers, strict=True):
                 self._answers[number] = told
+            self._note_index_keys(part, verdict)
         # Also after an error: the partition may have locked, with only its answer lost.
         for number in part:
             self.anchors[self._key(number)[:ANCHOR_BYTES]] = None
@@ -379,7 +398,13 @@ class AttemptRun:
             return None
         if verdict.outcome is Outcome.CANCELLED:
             self._note_reasons(numbers, verdict)
+        self._note_index_keys(numbers, verdict)
         return None if verdict.outcome in (Outcome.TOO_LARGE, Outcome.WAIT) else verdict
+
+    def _note_index_keys(self, part: list[int], verdict: Verdict) -> None:
+        if verdict.index_keys:
+            changed = map(index_keys.from_text, verdict.index_keys)
+            self.index_keys += zip(self._some(part), changed, strict=True)
 
     def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
         for number, reason in zip(part, verdict.reasons, strict=True):

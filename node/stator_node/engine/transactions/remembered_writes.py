@@ -25,6 +25,7 @@ from stator_core.engine.transactions import invocations
 from stator_core.engine.transactions.invocations import Invocation
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.feeds import index_keys
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import batch_write_item
@@ -100,7 +101,7 @@ class RememberedWrites:
         try:
             outcome = self._admit(table, request, key, memo_key, invocation, now)
             if outcome is not None:
-                return commit.answer_after(commit.collecting, outcome)
+                return self._repeat(table, outcome)
             if table.strong is not None:
                 noted = self._remember(memo_key, invocations.BEGUN, now)
                 return after(noted, partial(executor.write, table, request))
@@ -121,7 +122,7 @@ class RememberedWrites:
         beside = [*done.beside, invocations.remembering(memo_key, done.answer, now)]
         executor.writes[table.identifier] = executor.writes.get(table.identifier, 0) + 1
         commit.open.may_have_memos = True
-        return commit.answer_after(commit.stage(key, done.value, beside), done.answer)
+        return commit.answer_after(commit.stage(key, done.value, beside), executor.answer_to(done))
 
     def _put(
         self, table: Table, key: bytes, payload: bytes, size: int, invocation: Invocation
@@ -135,7 +136,7 @@ class RememberedWrites:
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
         if outcome is not None:
-            return commit.answer_after(commit.collecting, outcome)
+            return self._repeat(table, outcome)
         commit.open.may_have_memos = True
         memo = invocations.remembering(memo_key, NOTHING, now)
         return plain.store_put(executor, table, key, payload, size, (memo,))
@@ -174,6 +175,12 @@ class RememberedWrites:
             if request is not None and request.return_values != NONE:
                 check_following_write(commit.space)  # Its memo is as large as the deleted item.
         return None
+
+    def _repeat(self, table: Table, outcome: bytes) -> Pending[bytes]:
+        """Answer with an earlier attempt's outcome, which does not say what that has changed."""
+        if self._executor.view.feeds_indexes:
+            outcome = index_keys.attach(index_keys.any_keys(table), outcome)
+        return self._commit.answer_after(self._commit.collecting, outcome)
 
     def _remember(self, memo_key: bytes, outcome: bytes, now: int) -> Pending[bytes]:
         """Store an outcome that changes no item."""

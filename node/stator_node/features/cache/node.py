@@ -17,6 +17,7 @@ from stator_node.api.access_keys import AccessKeys
 from stator_node.api.http.server import HttpServer
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.routing.index_waits import IndexWaits
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.cache.authorization import DaxAuthorizer
@@ -67,14 +68,26 @@ class GatewayCache:
         parts = calls.view, role.clock, self.contents, self.counters
         self._freshness = self._subscription = Subscription(*parts, self._member())
         role.run(self._subscription.run)
-        self._attach(role, directory, ClusterRouter(calls.view, LeaderCalls(calls), {}))
+        waits = IndexWaits(calls)
+        at_leaders = ClusterRouter(calls.view, LeaderCalls(calls), {}, index_waits=waits)
+        self._attach(role, directory, at_leaders, waits)
 
     def _attach(
-        self, role: GatewayRole, directory: AccountCache, at_leaders: Executor | None = None
+        self,
+        role: GatewayRole,
+        directory: AccountCache,
+        at_leaders: Executor | None = None,
+        index_waits: IndexWaits | None = None,
     ) -> None:
         self._role = role
         stage = partial(
-            CacheStage, role, self.contents, self._freshness, self.counters, at_leaders=at_leaders
+            CacheStage,
+            role,
+            self.contents,
+            self._freshness,
+            self.counters,
+            at_leaders=at_leaders,
+            index_waits=index_waits,
         )
         role.add_stage("cache", stage)
         role.ports.append(self)

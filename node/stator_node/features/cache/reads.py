@@ -28,6 +28,7 @@ from stator_core.requests.members.return_values import NONE
 from stator_core.requests.ranges import query, scan
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import Execute
+from stator_node.engine.routing.index_waits import IndexWaits
 from stator_node.engine.routing.page_calls import holder_of
 from stator_node.features.cache.counters import Counters, Lookups
 from stator_node.features.cache.freshness import Freshness, Hashes, hashes_of
@@ -67,7 +68,9 @@ class Reads:
         at_leaders: Execute,
         counters: Counters,
         clock: Clock,
+        index_waits: IndexWaits | None = None,
     ) -> None:
+        self._index_waits = index_waits
         self._contents = contents
         self._freshness = freshness
         self._serving = serving
@@ -141,8 +144,9 @@ class Reads:
             return self._at_leaders(operation, body, caller)
         entry = self._contents.hit(key, self._monotonic())
         if entry is not None and entry.table is self._serving(entry.table.name):
-            lookups.hits += 1
-            return entry
+            if not self._is_outdated(entry.group):
+                lookups.hits += 1
+                return entry
         request = query.parse(body) if operation == "Query" else scan.parse(body)
         table = self._serving(request.table_name)
         bound = request.bind(table)
@@ -153,10 +157,18 @@ class Reads:
         else:
             group = identifier.to_bytes(IDENTIFIER_BYTES, "big")
             hashes = Hashes(identifier, 0, HASH_SPACE)
+        if self._is_outdated(group):
+            lookups.misses += 1
+            return self._at_leaders(operation, body, caller)
         kept = bytes if bound.return_consumed_capacity == NONE else item_answers.without_units
         read = partial(self._at_leaders, operation, body, caller)
         found = self._miss(Miss(key, group, table, hashes, lookups, read, kept))
         return _at_once(then(found, lambda it: it[1] if it[1] and kept is not bytes else it[0]))
+
+    def _is_outdated(self, group: bytes) -> bool:
+        """Return whether this gateway has just changed an index's key. No lease shows that yet."""
+        waits = self._index_waits
+        return waits is not None and self._contents.rules.is_fresh and waits.is_changed(group)
 
     # Misses.
 

@@ -19,6 +19,7 @@ from stator_node.engine.cluster_client.partition_call import (
 )
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import StatementOperations
+from stator_node.engine.routing.index_waits import IndexWaits
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import Freshness
 from stator_node.features.cache.reads import Reads
@@ -39,13 +40,16 @@ class CacheStage:
         counters: Counters,
         router: Executor,
         at_leaders: Executor | None = None,
+        index_waits: IndexWaits | None = None,
     ) -> None:
         """`at_leaders` reads the misses, if `router` might ask a replica that is behind."""
         self.operations = router.operations
         self._execute = router.execute
         self._counters = counters
         serving, at_leaders = role.known.serving, at_leaders or router
-        reads = Reads(contents, freshness, serving, at_leaders.execute, counters, role.clock)
+        reads = Reads(
+            contents, freshness, serving, at_leaders.execute, counters, role.clock, index_waits
+        )
         writes = Writes(contents, freshness, serving, router.execute, role.clock)
         self._cached = reads.by_name() | writes.by_name()
         self._cached |= StatementOperations(serving, self._of_statement, None).operations()

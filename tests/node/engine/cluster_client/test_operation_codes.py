@@ -89,6 +89,6 @@ def test_the_item_operations_are_those_that_a_partition_executes() -> None:
     # These take no JSON.
     others = {OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET}
     others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES, OperationCode.REPLICATE}
-    others |= {OperationCode.JOURNAL, OperationCode.SEAL}
+    others |= {OperationCode.JOURNAL, OperationCode.SEAL, OperationCode.AWAIT_INDEX}
     others |= {*OF_TRANSACTIONS.values(), *OF_BACKUPS.values()}
     assert {code for code in OperationCode if code < 32} == set(NAMES) | others

@@ -216,7 +216,11 @@ async def steps_with(errors):
     calls = ScriptedCalls(answer)
     actions = [
         SimpleNamespace(
-            table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+            table=SimpleNamespace(indexes=(), global_indexes=()),
+            request=None,
+            key=key_in(each),
+            sent={},
+            size=0,
         )
         for each in (2, 1)
     ]
@@ -265,7 +269,11 @@ async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits(
     for tables in ((1, 2), (3, 4)):
         actions = [
             SimpleNamespace(
-                table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+                table=SimpleNamespace(indexes=(), global_indexes=()),
+                request=None,
+                key=key_in(each),
+                sent={},
+                size=0,
             )
             for each in tables
         ]
@@ -284,7 +292,7 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
         await Coordinator(calls).write(
             [
                 SimpleNamespace(
-                    table=SimpleNamespace(indexes=()),
+                    table=SimpleNamespace(indexes=(), global_indexes=()),
                     request=None,
                     key=key_in(1),
                     sent={},
@@ -300,7 +308,11 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
 
 TWO_ITEMS = [
     SimpleNamespace(
-        table=SimpleNamespace(indexes=()), request=None, key=key_in(each), sent={}, size=0
+        table=SimpleNamespace(indexes=(), global_indexes=()),
+        request=None,
+        key=key_in(each),
+        sent={},
+        size=0,
     )
     for each in (2, 1)
 ]

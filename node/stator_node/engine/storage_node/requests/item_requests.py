@@ -16,17 +16,20 @@ from stator_core.errors import (
     ResourceNotFoundException,
 )
 from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.feeds import index_keys
 from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.keys.key_format import identifier_of, successor
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import DAMAGED, StorageError, for_client
 from stator_node.engine.disk_reads.store_reads import DiskReads
 from stator_node.engine.feeds.feed_reading import read_changes
+from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.ingestion.ingest_entries import note_entries
-from stator_node.engine.operations.items import ItemOperation, ItemOperations
+from stator_node.engine.operations.items import Answer, ItemOperation, ItemOperations
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.operations.plain import PlainOperations
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -46,12 +49,13 @@ READS: Final = frozenset(
         OperationCode.BATCH_GET_ITEM,
         OperationCode.PLAIN_GET,
         OperationCode.READ_CHANGES,
+        OperationCode.AWAIT_INDEX,
     )
 )
 WRITES: Final = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
 
 
-def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
+def kinds(host: ReplicaHost, positions: ReadPositions, feeder: IndexFeeder) -> RequestKinds:
     """For `PartitionRequests.register`."""
 
     def of(hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard) -> dict[int, OfBytes]:
@@ -70,7 +74,17 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get
         operations[OperationCode.READ_CHANGES] = partial(read_feed, hosted, disk)
+        operations[OperationCode.AWAIT_INDEX] = partial(await_index, hosted, guard)
         return operations
+
+    def await_index(hosted: HostedReplica, guard: KeyGuard, body: bytes) -> Answer:
+        """A committed transaction's change enters the feed only when its lock ends."""
+        index, *anchors = index_keys.from_text(body.decode())
+        for anchor in anchors:
+            guard.check_held(anchor)
+        if guard.locks is not None:
+            guard.locks.check_ranges([(anchor, successor(anchor)) for anchor in anchors])
+        return feeder.delivery(hosted.partition_id, identifier_of(index))
 
     def read_feed(hosted: HostedReplica, disk: DiskReads, body: bytes) -> bytes:
         """Read the feed for a stream, even of a deleted table."""
@@ -85,7 +99,8 @@ def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
             positions.note(hosted.partition_id, found.position)
         return found.answer
 
-    in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
+    in_steps = (OperationCode.BATCH_WRITE_ITEM,)
+    of_items = READS - {OperationCode.READ_CHANGES, OperationCode.AWAIT_INDEX}
     return RequestKinds(of, READS, WRITES, in_steps, of_items=of_items)
 
 

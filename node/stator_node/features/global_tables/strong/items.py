@@ -93,7 +93,7 @@ class StrongItems:
                 if not tries:
                     meter.take_all(meter.costs(done, view))
                 if await self._ask(table, ask):
-                    return done.answer
+                    return self._executor.answer_to(done)
                 tries += 1
                 # A blind write goes on: it may be one of a batch, which cannot fail in part.
                 if tries >= TRIES_MAX and request.needs_previous:
