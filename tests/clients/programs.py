@@ -35,14 +35,19 @@ def command_of(language: str) -> list[str]:
     if language == "go":
         return [str(_kept("go", _build_with_go) / "calls")]
     if language == "javascript":
-        if not (shutil.which("node") and shutil.which("npm")):
-            pytest.skip("the client for JavaScript needs Node and npm (apt-get install npm)")
-        return ["node", str(_kept("javascript", _install_with_npm) / "calls.js")]
+        return node_program("javascript", "calls.js")
     try:
         built = built_program("dax-client", HERE / "java" / "DaxCalls.java")
     except NoJava as absent:
         pytest.skip(str(absent))
     return [*JAVA, "-cp", f"{built}:{built}/*", "DaxCalls"]
+
+
+def node_program(folder: str, name: str) -> list[str]:
+    """The command of a program in a folder beside this file, whose packages are installed once."""
+    if not (shutil.which("node") and shutil.which("npm")):
+        pytest.skip("a client in JavaScript needs Node and npm (apt-get install npm)")
+    return ["node", str(_kept(folder, _install_with_npm) / name)]
 
 
 def _kept(language, build) -> Path:
