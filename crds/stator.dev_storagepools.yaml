@@ -1561,6 +1561,13 @@ spec:
                         type: boolean
                         description: Whether clients stay in their own zone while it has a gateway. Without
                           it, true.
+                      sessionAffinity:
+                        type: string
+                        description: With ClientIP, a client keeps its gateway, and so finds its own writes
+                          in indexes even if its zone has several. A new gateway then gets only new clients.
+                        enum:
+                        - None
+                        - ClientIP
                       dnsNames:
                         type: array
                         description: Further names in the certificate POOL-tls.

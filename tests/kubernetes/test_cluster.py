@@ -14,6 +14,8 @@ from typing import Any
 import pytest
 
 from pods import ZONE, busybox, pod, pod_spec, service, stateful_set, volume_claim
+from samples.sample_pool import a_pool
+from stator_operator.objects.services import gateway_service
 from testbed.cluster import PREFIX, Cluster, remove_what_was_left
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl, KubectlFailed
@@ -129,6 +131,44 @@ def test_a_service_is_found_by_its_name_and_leads_to_its_pods(
     wait_for(lambda: address in looked_up() or None, f"address {address} in DNS")
     # From here too: the test runs in the cluster's network.
     assert wait_for(lambda: page_of(address), "answer of the Service") == "server\n"
+
+
+def test_session_affinity_keeps_a_client_at_one_gateway_of_its_zone_even_when_more_come(
+    own_cluster: Cluster, namespace: str
+) -> None:
+    """The Services are the operator's. Their pods only say their names."""
+    kubectl, own = own_cluster.kubectl, f"--namespace={namespace}"
+    services = {"spread": {}, "sticky": {"sessionAffinity": "ClientIP"}}
+    for name, wanted in services.items():
+        spec = gateway_service(a_pool(gateway={"service": wanted}))["spec"]
+        spec["ports"] = [{"port": 8080}]
+        kubectl.apply(service(name, 8080) | {"spec": spec}, namespace=namespace)
+    gateways = spec["selector"]
+
+    def start(name: str, zone: str, spec: dict[str, Any], labels: dict[str, str] | None) -> None:
+        kubectl.apply(pod(name, spec | {"nodeSelector": {ZONE: zone}}, labels), namespace=namespace)
+
+    def reached(name: str) -> set[str]:
+        """The pods that answer 40 connections."""
+        address = kubectl.get("service", name, own)["spec"]["clusterIP"]
+        loop = f"for _ in $(seq 40); do wget -q -T 2 -O - {address}:8080; done; true"
+        return set(kubectl("exec", own, "client", "--", "sh", "-c", loop).split())
+
+    start("client", "zone-1", pod_spec(busybox("sleep 1000")), None)
+    for name, zone in {"near-1": "zone-1", "near-2": "zone-1", "far": "zone-2"}.items():
+        start(name, zone, server_pod_spec(), gateways)
+    kubectl.wait("condition=Ready", "pods", "--all", own)
+    wait_for(lambda: reached("spread") == {"near-1", "near-2"}, "connections to both near pods")
+    (kept,) = reached("sticky")
+    assert kept in {"near-1", "near-2"}
+
+    start("near-3", "zone-1", server_pod_spec(), gateways)
+    wait_for(lambda: "near-3" in reached("spread"), "connection to the new pod")
+    assert reached("sticky") == {kept}
+
+    kubectl("delete", "pod", kept, own)
+    (following,) = reached("sticky")
+    assert following not in {kept, "far"}
 
 
 def page_of(address: str) -> str | None:

@@ -13,7 +13,13 @@ from stator_operator.resources.storage_pool import Pool, Region
 OPAQUE = "tcp"  # for connections that a proxy must pass on untouched, with TLS or without
 PLAIN_PROTOCOLS = {"http": "http", "grpc": "kubernetes.io/h2c", "dax": OPAQUE}
 TLS_PROTOCOLS = {"http": "https", "grpc": "https", "dax": "tls"}
-_PASSED_ON = ("type", "loadBalancerClass", "loadBalancerSourceRanges", "externalTrafficPolicy")
+_PASSED_ON = (
+    "type",
+    "loadBalancerClass",
+    "loadBalancerSourceRanges",
+    "externalTrafficPolicy",
+    "sessionAffinity",
+)
 
 
 def storage_service(pool: Pool) -> Object:

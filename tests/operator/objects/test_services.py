@@ -29,6 +29,8 @@ def test_a_load_balancer_exposes_only_the_gateways_and_changes_only_their_delay(
     assert service["metadata"]["annotations"] == LOAD_BALANCER["annotations"]
     assert by_port(service, "nodePort") == {"http": 30_008, "grpc": None}
     assert "trafficDistribution" not in service["spec"]
+    assert service["spec"]["sessionAffinity"] == "ClientIP"
+    assert "sessionAffinity" not in gateway_service(a_pool())["spec"]
     assert other_children(cache_of(cache_body()), pool)[0]["spec"]["type"] == "ClusterIP"
     delayed = a_pool(gateway=BODY["spec"]["gateway"] | {"shutdownDelaySeconds": 30})
     assert gateway_deployment(pool) == gateway_deployment(delayed)

@@ -28,6 +28,7 @@ LOAD_BALANCER = {
     "externalTrafficPolicy": "Local",
     "nodePorts": {"http": 30_008},
     "preferSameZone": False,
+    "sessionAffinity": "ClientIP",
     "dnsNames": ["dynamodb.example.com", "*.db.example.com"],
 }
 INTERNAL = {

@@ -75,6 +75,11 @@ GATEWAY_SERVICE = Structure(
         "preferSameZone": Boolean(
             "Whether clients stay in their own zone while it has a gateway. Without it, true."
         ),
+        "sessionAffinity": Text(
+            "With ClientIP, a client keeps its gateway, and so finds its own writes in indexes even"
+            " if its zone has several. A new gateway then gets only new clients.",
+            values=("None", "ClientIP"),
+        ),
         "dnsNames": ListOf(
             "Further names in the certificate POOL-tls.", _DNS_NAME, 32, is_set=True
         ),
