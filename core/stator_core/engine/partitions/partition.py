@@ -203,7 +203,8 @@ def evaluate_write(
             # Silent, because a trigger that is just being created may begin before this change.
             flags |= _SILENT
             images = _projected_images(table, before, after, changes, images)
-        beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
+        sizes = before_size, evaluated.size
+        beside.append(_change_write(table, view, key, timestamp, images, flags, versions, sizes))
     if versions:
         expired_at = timestamp if by_service else view.expired_at
         beside += tombstone_writes(
@@ -305,7 +306,8 @@ def evaluate_plain_put(
     is_recorded = _is_recorded(table, view, images, ())
     if is_recorded or versions:
         flags = 0 if is_recorded else _SILENT
-        beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
+        sizes = before_size, size
+        beside.append(_change_write(table, view, key, timestamp, images, flags, versions, sizes))
     if versions and stored is None:
         beside += tombstone_writes(key, *versions, existed=False, exists=True)
     value = item_format.encode(key, payload, size, stamp, region)
@@ -392,6 +394,7 @@ def _change_write(
     images: tuple[bytes, bytes],
     flags: int,
     versions: tuple[Version, Version] | None,
+    sizes: tuple[int, int] | None = None,
 ) -> StoredWrite:
     """Return the feed's record of a change. `images` are the old and new JSON, empty if absent."""
     before, after = images
@@ -404,8 +407,13 @@ def _change_write(
             before = b""
         if table.stream_view not in NEW_IMAGES and versions is None:
             after = b""
+    # Only a stream's images need sizes. That of an item with a vector counts its units instead.
+    if table.stream_view in (None, "KEYS_ONLY") or table.vector_indexes:
+        sizes = None
     record_key = change_format.change_key(_partition_of(table, view), stamp)
-    record = change_format.encode(record_key, flags, key, before, after, view.commit_time, versions)
+    record = change_format.encode(
+        record_key, flags, key, before, after, view.commit_time, versions, sizes
+    )
     return "changes", record_key, record
 
 

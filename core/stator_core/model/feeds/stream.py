@@ -213,10 +213,67 @@ def record(stream: Stream, shard: Shard, change: Change) -> dict[str, Any]:
     return of_stream
 
 
+class RecordWriter:
+    """Writes the JSON of one shard's records as `record` has them, from the images as stored."""
+
+    def __init__(self, stream: Stream, shard: Shard) -> None:
+        self._stream, self._shard = stream, shard
+        self._key_of = keys.layout(stream.table, None).decode
+        self._shows_new = shard.view_type in NEW_IMAGES
+        self._shows_old = shard.view_type in OLD_IMAGES
+        self._name = f"{stream.arn} {shard.shard_id} ".encode()
+        origin = {"eventVersion": EVENT_VERSION, "eventSource": EVENT_SOURCE}
+        self._origin = orjson.dumps(origin | {"awsRegion": stream.table.arn.split(":")[3]})[1:-1]
+        self._view_type = orjson.dumps(shard.view_type)
+
+    def write(self, change: Change) -> tuple[bytes, int]:
+        """Return a record and its SizeBytes."""
+        stamp, sizes, event = change.stamp, change.sizes, _USUAL_EVENTS.get(change.flags)
+        new = change.after if self._shows_new else b""
+        old = change.before if self._shows_old else b""
+        if event is None or (sizes is None and (new or old)) or _has_number_set(new, old):
+            shown = record(self._stream, self._shard, change)
+            return orjson.dumps(shown), shown["dynamodb"]["SizeBytes"]
+        key = self._key_of(change.item_key)
+        size = item_size(key)
+        if sizes is not None:
+            size += (sizes[0] if old else 0) + (sizes[1] if new else 0)
+        parts = [
+            b'{"eventID":"',
+            xxh3_128_hexdigest(self._name + b"%d" % stamp).encode(),
+            event,
+            self._origin,
+            b',"dynamodb":{"ApproximateCreationDateTime":%d,"Keys":'
+            % (milliseconds_of(stamp) // 1000),
+            orjson.dumps(key),
+            b',"NewImage":' if new else b"",
+            new,
+            b',"OldImage":' if old else b"",
+            old,
+            b',"SequenceNumber":"1%020d","SizeBytes":%d,"StreamViewType":' % (stamp, size),
+            self._view_type,
+            b"}}",
+        ]
+        return b"".join(parts), size
+
+
+def _has_number_set(new: bytes, old: bytes) -> bool:
+    """Return whether an image may have a set of numbers, which needs DynamoDB's order."""
+    return b'"NS"' in new or b'"NS"' in old
+
+
 def _event_name(flags: ChangeFlag) -> str:
     if not flags & ChangeFlag.EXISTED:
         return "INSERT"
     return "MODIFY" if flags & ChangeFlag.EXISTS else "REMOVE"
+
+
+# By a change's flags, the JSON that follows its eventID. An expiry's record has more.
+_USUAL_EVENTS: Final = {
+    flags | where: b'","eventName":"%b",' % _event_name(flags).encode()
+    for flags in (ChangeFlag.EXISTS, ChangeFlag.EXISTED | ChangeFlag.EXISTS, ChangeFlag.EXISTED)
+    for where in (ChangeFlag(0), ChangeFlag.ARRIVED)
+}
 
 
 # Iterators.

@@ -2,7 +2,7 @@
 
 In: a write as `partition.py` has evaluated it. Out: what stands under `partition | stamp` in the
 family `changes`, and back. Read by streams and by the feeder of global indexes. Golden bytes in
-tests/core/model/formats/test_change_format.py pin the layout: DO NOT CHANGE IT, make a version 4.
+tests/core/model/formats/test_change_format.py pin the layout: DO NOT CHANGE IT, make a version 7.
 
     key    partition u64 | timestamp u64
     value  checksum u64 | version u8 | flags u8 | item key length u32 | before length u32
@@ -12,6 +12,10 @@ That is version 1. Version 2 is written for a transaction's changes alone: it en
 commit time, u64. Version 3 is written for global tables alone, and ends with
 
     commit time or 0, u64 | the item's timestamp u64 and region u16 | the same of what it replaced
+
+Versions 4 to 6 are 1 to 3 for a table whose stream shows images. They end with 8 bytes more:
+
+    DynamoDB's size of the item before u32 | and after u32
 
 Integers are big-endian. The timestamp is of `clock.py`; a partition gives no two changes the same
 one. The item key is the stored one (`key_format.py`). `before` and `after` are the item's JSON
@@ -33,6 +37,8 @@ from xxhash import xxh3_64_digest
 VERSION: Final = 1
 TRANSACTION_VERSION: Final = 2
 REGIONS_VERSION: Final = 3
+_SIZED: Final = 3  # is added to the version of a record with sizes
+_SIZES: Final = Struct(">II")
 _COMMIT_TIME_BYTES: Final = 8
 _REGIONS_END: Final = Struct(">QQHQH")
 _END_BYTES: Final = {VERSION: 0, TRANSACTION_VERSION: 8, REGIONS_VERSION: _REGIONS_END.size}
@@ -70,6 +76,7 @@ class Change(NamedTuple):
     before: bytes
     after: bytes
     commit_time: int = 0  # 0: a single write
+    sizes: tuple[int, int] | None = None  # of the items before and after, if they were recorded
 
     @property
     def lacks_image(self) -> bool:
@@ -116,6 +123,7 @@ def encode(
     after: bytes,
     commit_time: int = 0,
     versions: tuple[Version, Version] | None = None,
+    sizes: tuple[int, int] | None = None,
 ) -> bytes:
     """Return the stored form of a record under its key.
 
@@ -128,8 +136,11 @@ def encode(
     elif commit_time:
         version = TRANSACTION_VERSION
         after += commit_time.to_bytes(_COMMIT_TIME_BYTES, "big")
+    sized = b""
+    if sizes is not None:
+        version, sized = version + _SIZED, _SIZES.pack(*sizes)
     header = _HEADER.pack(version, flags, len(item_key), len(before))
-    content = b"".join((header, item_key, before, after))
+    content = b"".join((header, item_key, before, after, sized))
     return xxh3_64_digest(key + content) + content
 
 
@@ -148,16 +159,22 @@ def decode(key: bytes, stored: bytes) -> Change:
     version, flags, key_bytes, before_bytes = _HEADER.unpack_from(stored, _CHECKSUM_BYTES)
     before_at = _HEADER_BYTES + key_bytes
     after_at = before_at + before_bytes
-    end = len(stored) - _END_BYTES.get(version, 0)
+    end = len(stored)
+    sizes: tuple[int, int] | None = None
+    if version > _SIZED:
+        version, end = version - _SIZED, end - _SIZES.size
+        sizes = _SIZES.unpack_from(stored, end)
+    end -= _END_BYTES.get(version, 0)
     if version not in _END_BYTES or after_at > end:
-        raise ChangeDamaged(f"change under key {key.hex()}: no record of version 1, 2 or 3")
+        raise ChangeDamaged(f"change under key {key.hex()}: no record of the versions 1 to 6")
     return Change(
         stamp_of(key),
         _flags_of(flags),
         stored[_HEADER_BYTES:before_at],
         stored[before_at:after_at],
         stored[after_at:end],
-        int.from_bytes(stored[end : end + _COMMIT_TIME_BYTES], "big"),
+        0 if version == VERSION else int.from_bytes(stored[end : end + _COMMIT_TIME_BYTES], "big"),
+        sizes,
     )
 
 
@@ -170,9 +187,11 @@ def own_write(key: bytes, stored: bytes) -> tuple[bytes, Version, bytes, Version
     """
     checked_size(key, stored)
     version, flags, key_bytes, before_bytes = _HEADER.unpack_from(stored, _CHECKSUM_BYTES)
-    if version != REGIONS_VERSION or flags & _ARRIVED:
+    if version not in (REGIONS_VERSION, REGIONS_VERSION + _SIZED) or flags & _ARRIVED:
         return None
     before_at, end = _HEADER_BYTES + key_bytes, len(stored) - _REGIONS_END.size
+    if version > _SIZED:
+        end -= _SIZES.size
     _, stamp, region, old_stamp, old_region = _REGIONS_END.unpack_from(stored, end)
     item = stored[before_at + before_bytes : end]
     return stored[_HEADER_BYTES:before_at], (stamp, region), item, (old_stamp, old_region)

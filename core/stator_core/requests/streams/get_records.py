@@ -17,7 +17,7 @@ from stator_core.limits import (
     GET_RECORDS_LIMIT_MAX,
     SHARD_ITERATOR_CHARACTERS_MAX,
 )
-from stator_core.model.feeds.stream import ShardIterator, Stream, read_iterator, record
+from stator_core.model.feeds.stream import RecordWriter, ShardIterator, Stream, read_iterator
 from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.requests.members.constraints import Violations
@@ -25,7 +25,7 @@ from stator_core.requests.members.shapes import INTEGER, STRING, Structure, chec
 
 # A few milliseconds of the loop; the next page comes after what waits meanwhile.
 PAGE_RECORDS: Final = 200
-LARGE_IMAGES_BYTES = 16 * 1024
+_SILENT: Final = ChangeFlag.SILENT.value  # Testing a flag itself takes ten times as long.
 SHAPE = Structure("GetRecordsInput", {"ShardIterator": STRING, "Limit": INTEGER})
 
 
@@ -55,10 +55,9 @@ class RecordsAnswer:
     def __init__(self, request: GetRecords, stream: Stream, shard: Shard, position: int) -> None:
         """`position` is the least timestamp wanted, as far as it is still there."""
         self._request = request
-        self._stream = stream
-        self._shard = shard
+        self._writer = RecordWriter(stream, shard)
         self.position = position  # of the next page
-        self._records: list[dict[str, Any]] = []
+        self._records: list[orjson.Fragment] = []
         self._size = 0
         self._more = True
         self._ended = False
@@ -82,19 +81,16 @@ class RecordsAnswer:
         assert not self.complete
         self._more, self._ended = page.more, page.ended
         for change in page.changes:
-            if ChangeFlag.SILENT in change.flags:
+            if _SILENT & int(change.flags):
                 self.position, self._passed = change.stamp + 1, self._passed + 1
                 continue
-            shown = record(self._stream, self._shard, change)
-            self._size += shown["dynamodb"]["SizeBytes"]
+            shown, size = self._writer.write(change)
+            self._size += size
             is_full = len(self._records) == self._request.limit
             if self._records and (is_full or self._size > GET_RECORDS_BYTES_MAX):
                 self._more = self.complete = True
                 return
-            if len(change.before) + len(change.after) > LARGE_IMAGES_BYTES:
-                # Serialized now, or the last step would serialize and free all records at once.
-                shown["dynamodb"] = orjson.Fragment(orjson.dumps(shown["dynamodb"]))
-            self._records.append(shown)
+            self._records.append(orjson.Fragment(shown))
             self.position = change.stamp + 1
         self.complete = not self._more or len(self._records) == self._request.limit
         self.complete |= self._passed >= PAGE_RECORDS or self._likely_room() < 1

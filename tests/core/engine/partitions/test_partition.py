@@ -255,11 +255,14 @@ def test_a_stream_s_view_says_which_images_are_kept(view_type: str, old: bool, n
     both = ChangeFlag.EXISTED | ChangeFlag.EXISTS
 
     (modified,) = changes_of(table, put(v="2"), item(v="1"))
-    assert modified == Change(9, both, key, before if old else b"", after if new else b"")
+    sizes = [(8, 8), (0, 8), (8, 0)] if old or new else [None] * 3
+    assert modified == Change(
+        9, both, key, before if old else b"", after if new else b"", 0, sizes[0]
+    )
     (inserted,) = changes_of(table, put(v="2"))
-    assert inserted == Change(9, ChangeFlag.EXISTS, key, b"", after if new else b"")
+    assert inserted == Change(9, ChangeFlag.EXISTS, key, b"", after if new else b"", 0, sizes[1])
     (removed,) = changes_of(table, delete(), item(v="1"))
-    assert removed == Change(9, ChangeFlag.EXISTED, key, before if old else b"", b"")
+    assert removed == Change(9, ChangeFlag.EXISTED, key, before if old else b"", b"", 0, sizes[2])
 
 
 def test_a_write_that_changes_nothing_leaves_no_record() -> None:

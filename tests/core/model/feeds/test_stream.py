@@ -7,11 +7,13 @@ import re
 from dataclasses import replace
 from typing import Any
 
+import orjson
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.clock import stamp_at
+from stator_core.engine.partitions.partition import View, evaluate_write
 from stator_core.errors import (
     ExpiredIteratorException,
     ResourceNotFoundException,
@@ -20,6 +22,7 @@ from stator_core.errors import (
 )
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream import (
+    RecordWriter,
     ShardIterator,
     horizon_at,
     read_iterator,
@@ -28,7 +31,9 @@ from stator_core.model.feeds.stream import (
     stamp_of_sequence_number,
     streams_of,
 )
+from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeFlag
+from stator_core.requests.items import delete_item, put_item
 from support.requests.small_stream import ARN, LABEL, NOW, STREAM_ARN, change, music, music_stream
 
 KEY: dict[str, Any] = {"pk": {"S": "ab"}, "sk": {"N": "7"}}
@@ -307,3 +312,32 @@ def test_the_horizon_is_a_day_back() -> None:
     """19.10"""
     assert horizon_at(NOW) == stamp_at(NOW - 24 * 3_600_000)
     assert horizon_at(0) == 0
+
+
+@pytest.mark.parametrize("view_type", ["KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES"])
+def test_records_are_written_the_same_without_parsing_their_images(view_type, monkeypatch) -> None:
+    stream = music_stream(view_type)
+    key, (shard,) = {"pk": {"S": 'é "%d"'}, "sk": {"N": "1.5"}}, stream.shards
+    values = (
+        {"S": "ü"},
+        {"L": [{"N": "100"}, {"B": "AA=="}]},
+        {"NS": ["3", "1", "2"]},
+        {"NULL": True},
+    )
+    puts = [put_item.parse({"TableName": "Music", "Item": key | {"v": value}}) for value in values]
+    delete = delete_item.parse({"TableName": "Music", "Key": key})
+    items, writer, loads = {}, RecordWriter(stream, shard), orjson.loads
+    for stamp, request in enumerate([*puts, delete, puts[0], delete]):
+        view = View(items.get, items.get, 7)
+        done = evaluate_write(stream.table, request, view, stamp, by_service=stamp == 6)
+        items[done.key] = done.value
+        ((_, *stored),) = done.beside
+        made, parsed = change_format.decode(*stored), []
+        shown = record(stream, shard, made)
+        expected = orjson.dumps(shown), shown["dynamodb"]["SizeBytes"]
+
+        assert writer.write(made._replace(sizes=None)) == expected
+        with monkeypatch.context() as patch:
+            patch.setattr(orjson, "loads", lambda text, to=parsed: to.append(text) or loads(text))
+            assert writer.write(made) == expected
+        assert not parsed or stamp in (2, 3, 6), "only for a number set or an expiry"

@@ -14,6 +14,7 @@ from stator_core.model.formats.change_format import (
     decode,
     encode,
     feed_bounds,
+    own_write,
     stamp_of,
 )
 
@@ -40,6 +41,18 @@ def test_a_record_comes_back(
 
     assert decode(key, stored) == Change(stamp, flags, item_key, before, after)
     assert stamp_of(key) == stamp
+
+
+@pytest.mark.parametrize(
+    "version, more", [(4, (0, None)), (5, (9, None)), (6, (9, ((10, 1), (11, 2))))]
+)
+def test_sizes_follow_all_else_in_each_kind_of_record(version, more) -> None:
+    key, members = change_key(7, 8), (ChangeFlag.EXISTS, b"k", b"old", b"new")
+    plain, sized = encode(key, *members, *more), encode(key, *members, *more, (1, 2))
+
+    assert sized[8:] == bytes([version]) + plain[9:] + bytes.fromhex("00000001 00000002")
+    assert decode(key, sized) == decode(key, plain)._replace(sizes=(1, 2))
+    assert own_write(key, sized) == own_write(key, plain)
 
 
 @given(st.data())
