@@ -64,7 +64,11 @@ class Signer:
 
     SIGNED = "content-type;host;x-amz-date;x-amz-target"
 
-    def __init__(self, access_key: str, secret: str, region: str = "us-east-1") -> None:
+    def __init__(
+        self, access_key: str, secret: str, region: str = "us-east-1", token: str = ""
+    ) -> None:
+        """`token` is that of a temporary key."""
+        self.token = token
         self.access_key = access_key
         self.secret = secret
         self.region = region
@@ -80,9 +84,14 @@ class Signer:
         moment = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
         scope = f"{moment[:8]}/{self.region}/dynamodb/aws4_request"
         target = operation if "." in operation else TARGET_PREFIX + operation
+        signed, token_line, of_session = self.SIGNED, "", {}
+        if self.token:
+            signed = signed.replace("x-amz-target", "x-amz-security-token;x-amz-target")
+            token_line = f"x-amz-security-token:{self.token}\n"
+            of_session = {"X-Amz-Security-Token": self.token}
         canonical = (
             f"POST\n/\n\ncontent-type:{CONTENT_TYPE}\nhost:{HOST}\nx-amz-date:{moment}\n"
-            f"x-amz-target:{target}\n\n{self.SIGNED}\n{hashlib.sha256(payload).hexdigest()}"
+            f"{token_line}x-amz-target:{target}\n\n{signed}\n{hashlib.sha256(payload).hexdigest()}"
         )
         digest = hashlib.sha256(canonical.encode()).hexdigest()
         to_sign = f"AWS4-HMAC-SHA256\n{moment}\n{scope}\n{digest}"
@@ -94,9 +103,10 @@ class Signer:
             "X-Amz-Target": target,
             "Content-Type": CONTENT_TYPE,
             "X-Amz-Date": moment,
+            **of_session,
             "Authorization": (
                 f"AWS4-HMAC-SHA256 Credential={self.access_key}/{scope}, "
-                f"SignedHeaders={self.SIGNED}, Signature={signature}"
+                f"SignedHeaders={signed}, Signature={signature}"
             ),
             "Content-Length": str(len(payload)),
         }

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from harness.commits import RELEASE, git
 from shapes import (
+    caches,
     checks,
     crowds,
     deletions,
@@ -46,6 +47,8 @@ SHAPES: dict[str, Callable[[Run], Iterator[Figure]]] = {
     "large-writes": large_items.large_writes,
     "many-tables": crowds.many_tables,
     "shared-item": crowds.shared_item,
+    "temporary-keys": caches.temporary_keys,
+    "stream-records": caches.stream_records,
     "restart": large_items.restart,
     "loop-pages": long_iterations.pages,
     "loop-large-reads": long_iterations.large_reads,

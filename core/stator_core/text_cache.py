@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections import OrderedDict
 from collections.abc import Callable
 from typing import Final
+
+from stator_core.bounded_cache import BoundedCache
 
 ENTRY_CHARACTERS: Final = 64  # what an entry counts for besides its texts
 
@@ -12,24 +13,15 @@ ENTRY_CHARACTERS: Final = 64  # what an entry counts for besides its texts
 def text_cache[*Arguments, Parsed](
     characters_max: int,
 ) -> Callable[[Callable[[*Arguments], Parsed]], Callable[[*Arguments], Parsed]]:
-    """Cache a function of strings, or of tuples of them. The least recently used go first."""
+    """Cache a function of strings, or of tuples of them."""
 
     def decorate(parse: Callable[[*Arguments], Parsed]) -> Callable[[*Arguments], Parsed]:
-        known: OrderedDict[object, Parsed] = OrderedDict()
-        characters = 0
+        known: BoundedCache[object, Parsed] = BoundedCache(characters_max)
 
         def cached(*arguments: *Arguments) -> Parsed:
-            nonlocal characters
-            try:
-                known.move_to_end(arguments)
-                return known[arguments]
-            except KeyError:
-                pass
-            parsed = known[arguments] = parse(*arguments)
-            characters += _length(arguments)
-            while characters > characters_max and known:
-                characters -= _length(known.popitem(last=False)[0])
-            return parsed
+            if arguments in known.entries:
+                return known.entries[arguments]
+            return known.put(arguments, parse(*arguments), _length(arguments))
 
         return cached
 

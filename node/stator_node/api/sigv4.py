@@ -18,6 +18,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote_from_bytes
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import (
     ExpiredTokenException,
     InvalidSignatureException,
@@ -50,9 +51,12 @@ if TYPE_CHECKING:
 CLOCK_TOLERANCE_SECONDS: Final = 900.0  # AWS refuses a signature 15 minutes from its date.
 SERVICE: Final = b"dynamodb"
 TERMINATOR: Final = b"aws4_request"
-PREPARED_MAX: Final = 4_096
-SIGNING_KEYS_MAX: Final = 1_024
+PREPARED_BYTES_MAX: Final = 48 << 20
+PREFIX_BYTES: Final = 1_536  # what a `Prepared` takes besides its texts and dates
+DATE_BYTES: Final = 320
+SIGNING_KEYS_MAX: Final = 16_384
 DATES_MAX: Final = 128  # per prefix: the seconds in which its requests were signed of late
+DATE_KEPT_SECONDS: Final = 2.0
 AUTHORIZATION_BYTES_MAX: Final = 1_024  # of a header that is prepared for; usual ones have 250
 _SIGNATURE_CHARACTERS: Final = 64
 _BLOCK_BYTES: Final = 64
@@ -116,18 +120,25 @@ class Prepared:
         self.key = key  # None: any key is accepted, nothing is verified
         self.token = claim.security_token
         self.expiration = float("inf") if expiration is None else expiration
-        # An x-amz-date as accepted before, to seconds and to what is signed before the last hash.
-        self.dates: dict[bytes, tuple[float, bytes]] = {}
+        # An x-amz-date as accepted before: its seconds, what is signed before the last hash, and
+        # when it was accepted.
+        self.dates: dict[bytes, tuple[float, bytes, float]] = {}
         self.values = _values(names)
         lines = b"".join([_escaped(name) + b":%b\n" for name in names])
         self.canonical = b"POST\n/\n\n" + lines + b"\n" + _escaped(claim.signed_headers) + b"\n%b"
         self._scope = credential.scope
 
-    def remember(self, date: bytes, seconds: float) -> None:
-        """Take requests of this date from now on."""
-        if len(self.dates) >= DATES_MAX:
-            self.dates.clear()
-        self.dates[date] = seconds, b"\n".join((ALGORITHM, date, self._scope, b""))
+    def remember(self, date: bytes, seconds: float, now: float) -> None:
+        """Take requests of this date from now on. Clients have passed the dates of a while ago."""
+        since = now - DATE_KEPT_SECONDS
+        self.dates = {old: known for old, known in self.dates.items() if since < known[2] <= now}
+        if len(self.dates) < DATES_MAX:
+            self.dates[date] = seconds, b"\n".join((ALGORITHM, date, self._scope, b"")), now
+
+    def size(self) -> int:
+        """Return about how many bytes it takes."""
+        texts = len(self.token or b"") + len(self.canonical)
+        return PREFIX_BYTES + texts + DATE_BYTES * len(self.dates)
 
     def accepts(self, headers: Headers, body: Body, signature: bytes, now: float) -> bool:
         """Return whether it is a well-signed request of the usual form. False is no verdict yet.
@@ -141,7 +152,7 @@ class Prepared:
         known = self.dates.get(date)
         if known is None:
             return False
-        seconds, to_sign = known
+        seconds, to_sign, _ = known
         token = headers.get(b"x-amz-security-token")
         if (
             not -CLOCK_TOLERANCE_SECONDS <= now - seconds <= CLOCK_TOLERANCE_SECONDS
@@ -183,8 +194,10 @@ class SignatureVerifier:
         self._service = service
         self._now = clock.now
         self.account = account
-        self._prepared: dict[bytes, Prepared] = {}
-        self._signing_keys: dict[tuple[str, bytes, bytes], SigningKey] = {}
+        self._prepared: BoundedCache[bytes, Prepared] = BoundedCache(PREPARED_BYTES_MAX)
+        self._signing_keys: BoundedCache[tuple[str, bytes, bytes], SigningKey] = BoundedCache(
+            SIGNING_KEYS_MAX
+        )
         self._reload_at = 0.0
         access_keys.watch(self._forget)
 
@@ -200,7 +213,7 @@ class SignatureVerifier:
             self._reload(now)
         authorization = headers.get(b"authorization")
         if authorization is not None and url == b"/" and method == b"POST":
-            prepared = self._prepared.get(authorization[:-_SIGNATURE_CHARACTERS])
+            prepared = self._prepared.entries.get(authorization[:-_SIGNATURE_CHARACTERS])
             if prepared is not None and prepared.accepts(
                 headers, body, authorization[-_SIGNATURE_CHARACTERS:], now
             ):
@@ -272,11 +285,9 @@ class SignatureVerifier:
 
     def _signing_key(self, access_key: AccessKey, credential: Credential) -> SigningKey:
         cached = (access_key.secret_access_key, credential.day, credential.region)
-        key = self._signing_keys.get(cached)
+        key = self._signing_keys.entries.get(cached)
         if key is None:
-            if len(self._signing_keys) >= SIGNING_KEYS_MAX:
-                self._signing_keys.clear()
-            key = self._signing_keys[cached] = derive(access_key.secret_access_key, credential)
+            key = self._signing_keys.put(cached, derive(access_key.secret_access_key, credential))
         return key
 
     def _remember(
@@ -306,14 +317,12 @@ class SignatureVerifier:
         ):
             return caller
         prefix = authorization[:-_SIGNATURE_CHARACTERS]
-        prepared = self._prepared.get(prefix)
+        prepared = self._prepared.entries.get(prefix)
         if prepared is None or not _same_token(claim.security_token, prepared.token):
-            if len(self._prepared) >= PREPARED_MAX:
-                self._prepared.clear()
             prepared = Prepared(caller, claim, credential, key, expiration)
-            self._prepared[prefix] = prepared
         if key is not None:
-            prepared.remember(claim.date, seconds)
+            prepared.remember(claim.date, seconds, self._now())
+        self._prepared.put(prefix, prepared, len(prefix) + prepared.size())
         return prepared.caller
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import ThrottlingException
 from stator_core.model.policies.principal import Principal, PrincipalType
 
@@ -29,17 +30,16 @@ class UnauthenticatedLimit:
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
         self._monotonic = monotonic
-        self._spent: dict[str, float] = {}
+        self._spent: BoundedCache[str, float] = BoundedCache(ADDRESSES_MAX)
         self._all_spent = float("-inf")
 
     def admit(self, address: str, size: int) -> None:
         """Charge a request, or raise ThrottlingException. A refusal takes nothing from others."""
         now, units = self._monotonic(), 1 + size // UNIT_BYTES
         earliest = now - SAVED_SECONDS
-        own = max(self._spent.get(address, earliest), earliest) + units / UNITS_OF_ONE
+        own = max(self._spent.entries.get(address, earliest), earliest) + units / UNITS_OF_ONE
         everybody = max(self._all_spent, earliest) + units / UNITS_OF_ALL
         if own > now or everybody > now:
             raise ThrottlingException("Rate exceeded")
-        if len(self._spent) >= ADDRESSES_MAX:
-            self._spent.clear()
-        self._spent[address], self._all_spent = own, everybody
+        self._spent.put(address, own)
+        self._all_spent = everybody

@@ -328,13 +328,14 @@ def test_where_any_key_is_taken_only_the_form_counts() -> None:
 
 def test_no_cache_grows_without_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     """Prefixes, dates and signing keys are chosen by clients."""
-    for name in ("PREPARED_MAX", "DATES_MAX", "SIGNING_KEYS_MAX"):
+    for name in ("DATES_MAX", "SIGNING_KEYS_MAX"):
         monkeypatch.setattr(sigv4, name, 3)
+    monkeypatch.setattr(sigv4, "PREPARED_BYTES_MAX", 4 * sigv4.PREFIX_BYTES)
     endpoint = verifier()
     for number in range(10):
         endpoint.verify(*request_of(sign(region=f"region-{number}")))
         endpoint.verify(*request_of(sign(timestamp=f"20270115T08000{number}Z")))
 
-    sizes: Any = [len(endpoint._prepared), len(endpoint._signing_keys)]
-    sizes += [len(prepared.dates) for prepared in endpoint._prepared.values()]
+    sizes: Any = [len(endpoint._prepared.entries), len(endpoint._signing_keys.entries)]
+    sizes += [len(prepared.dates) for prepared in endpoint._prepared.entries.values()]
     assert max(sizes) <= 3

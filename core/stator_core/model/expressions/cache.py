@@ -10,20 +10,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from stator_core.bounded_cache import BoundedCache
+
 # Of all texts of one kind: about 25 MB of trees at the very worst.
 TEXT_CHARACTERS_MAX: Final = 512 * 1024
 TEXT_CHARACTERS_KEPT_MAX: Final = 32 * 1024  # of one entry
 
 
 class ExpressionCache[Made]:
-    """Compiled expressions by key, oldest out first. The hot path reads `entries` directly."""
+    """Compiled expressions by key. The hot path reads `entries` directly."""
 
-    __slots__ = ("characters", "entries", "weights")
+    __slots__ = ("_kept", "entries")
 
     def __init__(self) -> None:
-        self.entries: dict[tuple[object, ...], Made] = {}
-        self.weights: dict[tuple[object, ...], int] = {}
-        self.characters = 0
+        self._kept: BoundedCache[tuple[object, ...], Made] = BoundedCache(TEXT_CHARACTERS_MAX)
+        self.entries = self._kept.entries
 
     def get_or_make(
         self, key: tuple[object, ...], make: Callable[[], Made], characters: int
@@ -40,11 +41,4 @@ class ExpressionCache[Made]:
         assert key not in self.entries
         if characters > TEXT_CHARACTERS_KEPT_MAX:
             return made
-        while self.characters + characters > TEXT_CHARACTERS_MAX:
-            oldest = next(iter(self.entries))
-            del self.entries[oldest]
-            self.characters -= self.weights.pop(oldest)
-        self.entries[key] = made
-        self.weights[key] = characters
-        self.characters += characters
-        return made
+        return self._kept.put(key, made, characters)

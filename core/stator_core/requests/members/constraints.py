@@ -16,6 +16,7 @@ import re
 from collections.abc import Collection
 from typing import Any, Final, TypeGuard
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import ValidationException
 from stator_core.limits import (
     CONSTRAINT_VIOLATIONS_SHOWN_MAX,
@@ -39,7 +40,7 @@ _ARN_FORMAT = (
     f"pattern: {NAME_PATTERN_TEXT}"
 )
 _TABLE_NAMES_KEPT_MAX = 1_024
-_table_names: set[str] = set()  # that came lately
+_table_names: BoundedCache[str, None] = BoundedCache(_TABLE_NAMES_KEPT_MAX)  # that came lately
 _NAME_CHARACTERS = re.compile(NAME_PATTERN_TEXT)
 
 # Enum members in the order in which DynamoDB prints them.
@@ -202,13 +203,11 @@ def is_table_name(text: object) -> TypeGuard[str]:
     """Return quickly whether it is a plain table name of valid length and characters."""
     if type(text) is not str:
         return False
-    if text in _table_names:
+    if text in _table_names.entries:
         return True
     if TABLE_NAME.fullmatch(text) is None:
         return False
-    if len(_table_names) >= _TABLE_NAMES_KEPT_MAX:
-        _table_names.clear()
-    _table_names.add(text)
+    _table_names.put(text, None)
     return True
 
 

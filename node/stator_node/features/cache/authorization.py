@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import AccessDeniedException
 from stator_core.features.access.authorization.evaluator import Evaluator
 from stator_core.features.access.authorization.required import Keys, Permission
@@ -34,7 +35,7 @@ class DaxAuthorizer:
         self._role = role
         self._arn = arn
         self._evaluator = Evaluator(PLANS_MAX)
-        self._always: set[tuple[Principal, str]] = set()  # allowed operations
+        self._always: BoundedCache[tuple[Principal, str], None] = BoundedCache(PLANS_MAX)  # allowed
         directory.watch(self.forget)
 
     def before(self, executor: Executor) -> Executor:
@@ -51,7 +52,7 @@ class DaxAuthorizer:
         if (
             who is not None
             and caller.origin.cache == "dax"
-            and (who, operation) not in self._always
+            and (who, operation) not in self._always.entries
         ):
             self._check(who, operation, body, caller)
         return self._execute(operation, body, caller)
@@ -76,9 +77,7 @@ class DaxAuthorizer:
                 raise refusal
         plain = Permission(f"dax:{operation}", self._arn())
         if not enclosing and self._evaluator.plan_of(who, plain).always:
-            if len(self._always) >= PLANS_MAX:
-                self._always.clear()
-            self._always.add((who, operation))
+            self._always.put((who, operation), None)
 
     def _refusal(
         self, who: Principal, action: str, enclosing: str, caller: Caller

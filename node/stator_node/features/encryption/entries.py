@@ -12,6 +12,7 @@ from typing import Final
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.keys.key_format import HASH_BYTES, IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_node.features.encryption.data_keys import (
@@ -40,7 +41,7 @@ Entry = tuple[bytes, bytes]
 # How the keys of one item collection begin, plain and stored, and its key set.
 Collection = tuple[bytes, bytes, DataKeySet]
 
-# So many collections are cached, which takes up to 9 MB, and 7 MB for local indexes.
+# So many collections are cached, which takes up to 10 MB, and 8 MB for local indexes.
 COLLECTIONS_MAX: Final = 16_384
 INDEX_COLLECTIONS_MAX: Final = 4_096  # Up to 2 MB. A write checks, reads and stores each such key.
 KEPT_KEY_BYTES_MAX: Final = 128
@@ -56,10 +57,14 @@ class Entries:
         self._open = key_sets.open
         self._owners = owners
         self._of_partition = owners.of_partition
-        self._collections: dict[bytes, Collection] = {}  # of "items", by anchor: the recent ones
-        self._index_collections: dict[bytes, Collection] = {}  # the same of "indexes"
+        # Of "items" and of "indexes", by anchor.
+        self._collections: BoundedCache[bytes, Collection] = BoundedCache(COLLECTIONS_MAX)
+        self._index_collections: BoundedCache[bytes, Collection] = BoundedCache(
+            INDEX_COLLECTIONS_MAX
+        )
         self._ciphers: dict[bytes, AESGCM] = {}  # by the name of their data key
-        self._index_beginnings: dict[bytes, bytes] = {}  # recent ones of "indexes": plain by stored
+        # Of "indexes": plain by stored.
+        self._index_beginnings: BoundedCache[bytes, bytes] = BoundedCache(COLLECTIONS_MAX)
         key_sets.on_removal += self._collections.clear, self._ciphers.clear
         key_sets.on_removal += self._index_beginnings.clear, self._index_collections.clear
 
@@ -70,11 +75,11 @@ class Entries:
         encrypted.
         """
         if family == "items":
-            known = self._collections.get(key[:PREFIX_BYTES])
+            known = self._collections.entries.get(key[:PREFIX_BYTES])
             if known is not None and key.startswith(known[0]):
                 return known
         elif family == "indexes":
-            known = self._index_collections.get(key[:_INDEX_END])
+            known = self._index_collections.entries.get(key[:_INDEX_END])
             if known is not None and key.startswith(known[0]):
                 return known
         at = anchor_end(family, key)
@@ -83,13 +88,9 @@ class Entries:
             return None
         found = key[:end], _with_token(key_set, key, at, end), key_set
         if family == "items" and end <= KEPT_KEY_BYTES_MAX:
-            if len(self._collections) >= COLLECTIONS_MAX:
-                self._collections.clear()
-            self._collections[key[:PREFIX_BYTES]] = found
+            self._collections.put(key[:PREFIX_BYTES], found)
         elif family == "indexes" and end <= KEPT_KEY_BYTES_MAX:
-            if len(self._index_collections) >= INDEX_COLLECTIONS_MAX:
-                self._index_collections.clear()
-            self._index_collections[key[:_INDEX_END]] = found
+            self._index_collections.put(key[:_INDEX_END], found)
         return found
 
     def stored_key(self, family: Family, key: bytes) -> bytes | None:
@@ -180,7 +181,7 @@ class Entries:
     def beginnings(self, family: Family, stored: bytes) -> tuple[bytes, bytes] | None:
         """Return a stored key up to the end of its token, plain and stored, or None without one."""
         if family == "items":
-            known = self._collections.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
+            known = self._collections.entries.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
             if known is not None and stored.startswith(known[1]):
                 return known[0], known[1]
         if family in ("items", "indexes") and len(stored) > _TOKEN_AT + 1:
@@ -188,7 +189,7 @@ class Entries:
             # each key.
             beginning = stored[: _TOKEN_AT + 2 + (stored[_TOKEN_AT] << 8 | stored[_TOKEN_AT + 1])]
             recent = self._index_beginnings if family == "indexes" else None
-            if recent and (plain := recent.get(beginning)) is not None:
+            if recent is not None and (plain := recent.entries.get(beginning)) is not None:
                 return plain, beginning
             anchor = stored[_SKIP:_TOKEN_AT]
             key_set = self._open.get(int.from_bytes(anchor[:IDENTIFIER_BYTES], "big"))
@@ -199,9 +200,7 @@ class Entries:
                     pass
                 else:
                     if recent is not None and len(plain) <= KEPT_KEY_BYTES_MAX:
-                        if len(recent) >= COLLECTIONS_MAX:
-                            recent.clear()
-                        recent[beginning] = plain
+                        recent.put(beginning, plain)
                     return plain, beginning
         key = stored[_SKIP:]
         if not (at := anchor_end(family, key)):

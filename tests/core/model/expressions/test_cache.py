@@ -17,14 +17,13 @@ def test_what_was_put_is_found_by_its_key() -> None:
     assert recent.entries.get(("Y", "a = :v")) is None
 
 
-def test_the_oldest_texts_make_room_for_the_newest() -> None:
+def test_other_texts_make_room_for_the_newest() -> None:
     recent: ExpressionCache[int] = ExpressionCache()
     for number in range(100):
         recent.put((number,), number, TEXT_CHARACTERS_KEPT_MAX)
     kept = TEXT_CHARACTERS_MAX // TEXT_CHARACTERS_KEPT_MAX
 
-    assert list(recent.entries) == [(number,) for number in range(100 - kept, 100)]
-    assert recent.characters <= TEXT_CHARACTERS_MAX
+    assert (len(recent.entries), recent.entries[99,]) == (kept, 99)
 
 
 def test_what_is_very_long_is_made_and_not_kept() -> None:

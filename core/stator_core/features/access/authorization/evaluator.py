@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import Role, User
@@ -60,24 +61,22 @@ _FREE_FOR_ADMINISTRATORS: Final = frozenset(
 
 
 _WITHIN_A_TABLE: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES))
+_PlanName = tuple[Principal, str, str, Tags, str | None, str | None]
 
 
 class Evaluator:
     def __init__(self, plans_max: int, guard: Callable[[Table], None] | None = None) -> None:
         """`guard` is told each table that lacks the mark of `tables/guard.py`, and needs it."""
         self._guard = guard
-        self._plans_max = plans_max
-        self.plans: dict[tuple[Principal, str, str, Tags, str | None, str | None], Plan] = {}
+        self.plans: BoundedCache[_PlanName, Plan] = BoundedCache(plans_max)
 
     def plan_of(self, principal: Principal, need: Permission) -> Plan:
         name = principal, need.action, need.resource, need.tags, need.policy, need.owner
-        made = self.plans.get(name)
+        made = self.plans.entries.get(name)
         if made is None:
-            if len(self.plans) >= self._plans_max:
-                del self.plans[next(iter(self.plans))]
             policy = None if need.policy is None else stored_policy(need.policy)
             fixed = need.resource_keys
-            made = self.plans[name] = plan(principal, need.action, need.resource, policy, fixed)
+            made = self.plans.put(name, plan(principal, need.action, need.resource, policy, fixed))
         table = need.table
         if self._guard and table and not table.is_guarded and made.needs & _WITHIN_A_TABLE:
             self._guard(table)

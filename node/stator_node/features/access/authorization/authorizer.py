@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.requests.references.members import may_have_arn
 from stator_core.services import SCALING, named
@@ -52,7 +53,9 @@ class Authorizer:
         self._always_evaluated = EXPLAIN_OPERATIONS.union(POLICY_MEMBERS, ("StatorPurgeTable",))
         if parts.place.others is not None:
             self._always_evaluated |= _ACROSS_REGIONS
-        self._fast_paths: dict[tuple[Principal | None, str, str, str | None], FastPath] = {}
+        self._fast_paths: BoundedCache[tuple[Principal | None, str, str, str | None], FastPath] = (
+            BoundedCache(parts.kept_max)
+        )
         self._loaded: FullEvaluation | None = None
         parts.directory.watch(self._fast_paths.clear)
 
@@ -72,7 +75,7 @@ class Authorizer:
                 passes = False
             elif operation in OF_ONE_TABLE:
                 name, index = body["TableName"], body.get("IndexName")
-                fast_path = self._fast_paths.get((principal, operation, name, index))
+                fast_path = self._fast_paths.entries.get((principal, operation, name, index))
                 if fast_path is None or fast_path.table is not self._known.tables[name]:
                     fast_path = self._fast_path(principal, operation, name, index)
                 passes = fast_path.passes(body, caller)
@@ -96,12 +99,10 @@ class Authorizer:
     ) -> FastPath:
         """Return the cached fast path. Raises KeyError unless the table or read index exists."""
         table = self._known.tables[name]
-        fast_path = self._fast_paths.get((who, operation, name, index))
+        fast_path = self._fast_paths.entries.get((who, operation, name, index))
         if fast_path is None or fast_path.table is not table:
             fast_path = self._full_evaluation().fast_path(who, operation, table, index)
-            if len(self._fast_paths) >= self._parts.kept_max:
-                del self._fast_paths[next(iter(self._fast_paths))]
-            self._fast_paths[who, operation, name, index] = fast_path
+            self._fast_paths.put((who, operation, name, index), fast_path)
         return fast_path
 
     def _full_evaluation(self) -> FullEvaluation:

@@ -50,5 +50,5 @@ class GatewayParts:
     turned_away: TurnedAway = ignore_refusal
     look_up: LookUp | None = None
     may_lag: bool = False  # `known` is a view, and not the catalog
-    kept_max: int = 8_192  # fast paths, and as many plans
+    kept_max: int = 16_384  # fast paths, and as many plans
     guard: Callable[[Table], None] | None = None  # `guarded_tables.py`

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from hashlib import sha256
 from typing import Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import (
     AccessDeniedException,
     ExpiredTokenException,
@@ -28,9 +29,10 @@ from stator_node.api.origins import connection_keys
 from stator_node.api.unauthenticated_limit import UnauthenticatedLimit
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.sessions import web_tokens
-from stator_node.features.access.sessions.keys import KNOWN_MAX, PREFIX, Ends
+from stator_node.features.access.sessions.keys import PREFIX, Ends
 from stator_node.interfaces import Caller, Clock, Origin
 
+VERDICTS_MAX: Final = 4_096
 CACHE_SECONDS_MAX: Final = 86_400  # of a token: it travels with every call
 ROLE_BYTES: Final = 64  # asking a role whether it trusts a token is charged as so many
 NEEDS_TLS: Final = (
@@ -58,7 +60,9 @@ class Bearers:
         self._clock = clock
         self._ends = Ends(clock)
         self._unauthenticated = UnauthenticatedLimit(clock.monotonic)
-        self._verdicts: dict[tuple[bytes, str, Origin], _Verdict] = {}
+        self._verdicts: BoundedCache[tuple[bytes, str, Origin], _Verdict | None] = BoundedCache(
+            VERDICTS_MAX
+        )
 
     def has_providers(self) -> bool:
         newest = self._directory.newest
@@ -70,7 +74,7 @@ class Bearers:
             raise UnrecognizedClientException(NEEDS_TLS)
         digest = hashlib.sha256(token.encode(errors="surrogatepass")).digest()  # A token is long.
         account, asked = self._directory.account(), (digest, role, nobody.origin)
-        verdict = self._verdicts.get(asked)
+        verdict = self._verdicts.entries.get(asked)
         if verdict is None:
             search = 0 if role else ROLE_BYTES * len(account.roles)
             self._unauthenticated.admit(nobody.origin.address, len(token) + search)
@@ -78,11 +82,9 @@ class Bearers:
             self._ends.check(verdict.caller.access_key, verdict.token_ends)
             if verdict.version == account.version and self._clock.monotonic() < verdict.until:
                 return verdict.caller
-            del self._verdicts[asked]
+            self._verdicts.put(asked, None)  # If it is refused now, further tries are limited.
         verdict = self._evaluate(account, token, role, nobody)
-        if len(self._verdicts) >= KNOWN_MAX:
-            del self._verdicts[next(iter(self._verdicts))]
-        self._verdicts[asked] = verdict
+        self._verdicts.put(asked, verdict)
         return verdict.caller
 
     def _evaluate(self, account: Account, token: str, role: str, nobody: Caller) -> _Verdict:

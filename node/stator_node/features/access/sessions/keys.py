@@ -11,6 +11,7 @@ import secrets
 from collections.abc import Callable
 from typing import Final
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import (
     ExpiredTokenException,
     ServiceUnavailable,
@@ -25,7 +26,8 @@ from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.features.access.sessions import token_encryption
 from stator_node.interfaces import Clock
 
-KNOWN_MAX: Final = 4_096
+KNOWN_BYTES_MAX: Final = 48 << 20
+SESSION_BYTES: Final = 2_048  # what a session takes besides its token, and the texts in that
 ENDED_MAX: Final = 16_384
 PREFIX: Final = "ASIA"
 INVALID: Final = "The security token included in the request is invalid."
@@ -60,7 +62,9 @@ class SessionKeys:
         self._noise = noise
         self._ends = Ends(clock)
         # The same principal each time, so that the authorizer keeps its decisions.
-        self._known: dict[tuple[str, str], tuple[Session, AccessKey]] = {}
+        self._known: BoundedCache[tuple[str, str], tuple[Session, AccessKey]] = BoundedCache(
+            KNOWN_BYTES_MAX
+        )
         access_keys.watch(self._known.clear)
 
     def issue(self, account: Account, session: Session) -> AccessKey:
@@ -84,7 +88,7 @@ class SessionKeys:
 
     def find(self, account: Account, key_id: str, token: str) -> AccessKey | None:
         """Return the access key in a session token, or None. This is the cache's `Sessions`."""
-        known = self._known.get((key_id, token))
+        known = self._known.entries.get((key_id, token))
         if known is None:
             session = None
             if account.secret and key_id.startswith(PREFIX):
@@ -92,9 +96,7 @@ class SessionKeys:
             if session is None:
                 return None
             known = session, self._key(account, key_id, token, session)
-            if len(self._known) >= KNOWN_MAX:
-                self._known.clear()
-            self._known[key_id, token] = known
+            self._known.put((key_id, token), known, SESSION_BYTES + 3 * len(token))
         session, key = known
         self._ends.check(key_id, session.ends)
         if session.issued > self._clock.now() + SKEW_SECONDS:

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -94,7 +95,8 @@ class Client:
     agent: str = ""
     dialect: Dialect = Dialect.PLAIN
     listener: Listener = field(default_factory=Listener)
-    memo: dict[bytes, _Memo] = field(default_factory=dict)  # shared by all of its dialect
+    # Shared by all of its dialect.
+    memo: BoundedCache[bytes, _Memo] = field(default_factory=partial(BoundedCache, MEMO_MAX))
 
 
 class _Memo(NamedTuple):
@@ -113,7 +115,9 @@ class Methods:
         self._schemas = Schemas(role.known, role.control.operation(NOTE), role.clock.monotonic)
         self._lists = RememberedLists(role.control.operation(DEFINE), role.clock.monotonic)
         self._addresses = Addresses(role.clock.monotonic)
-        self._memos: dict[Dialect, dict[bytes, _Memo]] = {each: {} for each in Dialect}
+        self._memos: dict[Dialect, BoundedCache[bytes, _Memo]] = {
+            dialect: BoundedCache(MEMO_MAX) for dialect in Dialect
+        }
         self._request_id = RequestIds(os.urandom).next
         self._tasks = Tasks()
 
@@ -146,7 +150,7 @@ class Methods:
                 schema = self._schemas.of(client.listener, table)
                 body, memo = {"TableName": table, "Key": keys.read_key(schema, key)}, None
                 operation = "GetItem"
-            elif (memo := client.memo.get(data)) is not None:
+            elif (memo := client.memo.entries.get(data)) is not None:
                 (shape,) = memo.call.shapes
                 if self._schemas.of(client.listener, shape.table) is not shape.schema:
                     return None
@@ -186,10 +190,8 @@ class Methods:
             return self._tasks.start(self._after_lists(request, client, lookup))
         keeps = not any(each.paths and reach_into_lists(each.paths) for each in call.shapes)
         if request.method in _MEMOIZED and len(data) <= MEMO_REQUEST_BYTES_MAX:
-            if len(client.memo) >= MEMO_MAX:
-                client.memo.clear()
             body = bytes(memoryview(orjson.dumps(call.body)))  # A copy without orjson's spare room.
-            client.memo[data] = _Memo(call, body, keeps)
+            client.memo.put(data, _Memo(call, body, keeps))
         return self._execute(call, client, keeps)
 
     def error(self, error: BaseException, client: Client, reasons: bytes = b"") -> bytes:

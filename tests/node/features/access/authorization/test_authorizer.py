@@ -231,11 +231,13 @@ def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     for _ in range(5):
         front.get(replace(ann))
     kept = front.guard
-    assert len(kept._fast_paths) == len(kept._full_evaluation()._evaluator.plans) == 3
+    assert (
+        len(kept._fast_paths.entries) == len(kept._full_evaluation()._evaluator.plans.entries) == 3
+    )
 
     front.directory.take(Account(ACCOUNT, "next"))
-    assert not kept._fast_paths
-    assert not kept._full_evaluation()._evaluator.plans
+    assert not kept._fast_paths.entries
+    assert not kept._full_evaluation()._evaluator.plans.entries
 
 
 @pytest.mark.parametrize("text", [document(deny(Principal="*")), '{"of": "a later release"}'])

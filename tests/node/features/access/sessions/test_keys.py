@@ -12,7 +12,7 @@ from stator_core.errors import (
 )
 from stator_node.api.access_keys import AccessKeys
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
-from stator_node.features.access.sessions.keys import KNOWN_MAX
+from stator_node.features.access.sessions.keys import SESSION_BYTES
 from stator_node.memory import ManualClock
 from support.access.session_gateway import ADMINISTRATOR, Gateway
 from support.access.web_identity import role
@@ -130,6 +130,7 @@ def test_what_is_kept_is_bounded():
 
     first = found(sessions.issue(account, session))
     assert found(first) is first
-    for _ in range(KNOWN_MAX):
+    sessions._known.weight_max = 10 * SESSION_BYTES
+    for _ in range(100):
         found(sessions.issue(account, session))
     assert found(first) is not first

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
+from stator_core.bounded_cache import BoundedCache
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.archive_coverage import (
     ALL_HASHES,
@@ -52,7 +53,10 @@ class Known:
 
     store: ReadableObjects
     bundles: dict[str, BundleIndex] = field(default_factory=dict)  # by owner
-    hashes: dict[str, Hashes] = field(default_factory=dict)  # by segment: each partition's first
+    # By segment: each partition's first.
+    hashes: BoundedCache[str, Hashes] = field(
+        default_factory=lambda: BoundedCache(SEGMENTS_KNOWN_MAX)
+    )
 
 
 class Walk:
@@ -156,7 +160,7 @@ class Walk:
         known, left, wanted = self._known, set(), {}
         for partition, after in some:
             name = objects.segment_name(self._timeline, partition, after)
-            if skips and not self._meets(*known.hashes.get(name, ALL_HASHES)):
+            if skips and not self._meets(*known.hashes.entries.get(name, ALL_HASHES)):
                 left.add(partition)
             elif partition not in left and after > self._read_to.get(partition, -1):
                 wanted[name] = partition, after
@@ -167,9 +171,7 @@ class Walk:
             self._largest_bytes = max(self._largest_bytes, len(content))
             hashes = min(each.start for each in covers), max(each.end for each in covers)
             if partition not in self._read_to and self._hashes != ALL_HASHES:
-                if len(known.hashes) >= SEGMENTS_KNOWN_MAX:
-                    known.hashes.clear()
-                known.hashes[name] = hashes
+                known.hashes.put(name, hashes)
             self._read_to[partition] = after
             for cover in covers:
                 self._of_segments.add(cover)

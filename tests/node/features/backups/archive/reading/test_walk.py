@@ -92,9 +92,9 @@ async def test_a_later_walk_remembers_few_first_segments_and_still_follows_a_mer
     names = [store_segment(archive, Cover(n, n + 1, 0, 10, 10), partition=n) for n in (1, 2, 3)]
     store_segment(archive, Cover(2, 4, 10, 20, 20), partition=3)
     await Walk(known, LINE, 0, Reach(20, 20)).run(by_watermarks=False)
-    assert known.hashes == {}
+    assert known.hashes.entries == {}
     await Walk(known, LINE, 0, Reach(20, 20), hashes=(2, 3)).run(by_watermarks=False)
-    assert known.hashes == {names[2]: (3, 4)}
+    assert len(known.hashes.entries) == 2 and known.hashes.entries[names[2]] == (3, 4)
 
     monkeypatch.undo()
     await (later := Walk(known, LINE, 0, Reach(20, 20), hashes=(2, 3))).run(by_watermarks=False)
