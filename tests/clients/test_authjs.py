@@ -21,6 +21,7 @@ TABLE = create_body(
 
 
 @pytest.mark.long
+@pytest.mark.timeout(400)
 def test_nobody_is_missed_who_signs_in_or_out_on_three_zones(tmp_path):
     command = node_program("authjs", "sign_ins.js")
     zones = Zones(tmp_path)
