@@ -71,7 +71,7 @@ GUARDED = {
             # These answer, judge or count a request.
             *("tables/lifecycle", "jobs/table_backups operations _delete", "jobs/operations"),
             *("authorization/backups", "authorization/replicas", "authorization/tables"),
-            "authorization/copies",
+            *("authorization/copies", "monitoring/deleters"),
             *("strict/executor", "change_requests _said", "deleted_tables/operations _purge"),
             # These pass on a person's request.
             *("cli/backups/actions", "views/backups delete"),

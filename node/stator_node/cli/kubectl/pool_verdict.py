@@ -39,7 +39,7 @@ def verdict_of(kubectl: Kubectl, view: PoolView) -> Verdict:
     told = _of_supervisor(kubectl, view)
     found = [*told.findings, *_of_conditions(conditions, is_told="storage" in told.parts)]
     lacks = (*told.lacks, lack(Safeguard.ALERTS)) if _lacks_alerts(kubectl) else told.lacks
-    return replace(Verdict.of(server, told.parts, found), lacks=lacks)
+    return replace(Verdict.of(server, told.parts, found), last_hour=told.last_hour, lacks=lacks)
 
 
 def _lacks_alerts(kubectl: Kubectl) -> bool:

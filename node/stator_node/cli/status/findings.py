@@ -17,8 +17,14 @@ from stator_node.cli.checks.actions import regions_differ
 from stator_node.cli.cluster_by_endpoint import problem_of
 from stator_node.cli.global_tables.actions import troubles
 from stator_node.cli.status.remedies import finding, lack
-from stator_node.cli.status.verdict import Finding, Lack, Verdict
+from stator_node.cli.status.verdict import Event, Finding, Lack, Verdict
 from stator_node.printing import counted, duration, size
+
+FATES: Final = {
+    "TableThrottled": "throttled",
+    "GatewaysOverloaded": "refused",
+    "TableRequestsFail": "answered with a server error",
+}
 
 
 class Missing(NamedTuple):
@@ -32,6 +38,7 @@ def judge(server: str, answers: Mapping[str, Json | Missing]) -> Verdict:
     """`answers` has an entry for each of `PARTS`."""
     lines: dict[str, str] = {}
     found: list[Finding] = []
+    last_hour: tuple[Event, ...] = ()
     lacks: tuple[Lack, ...] = ()
     missing: dict[Missing, list[str]] = {}
     for name, answer in answers.items():
@@ -41,14 +48,14 @@ def judge(server: str, answers: Mapping[str, Json | Missing]) -> Verdict:
         try:
             lines[name], of_part = PARTS[name].line(answer), list(PARTS[name].findings(answer))
             if review := answer.get("Review"):
-                lacks = tuple(map(lack, review["Lacks"]))
+                last_hour, lacks = _last_hour(review), tuple(map(lack, review["Lacks"]))
         except KeyError, TypeError, ValueError, AttributeError:
             unreadable = Missing("Refused", "the answer does not have the form of Stator's")
             missing.setdefault(unreadable, []).append(name)
         else:
             found += of_part
     found += (finding(why.name, f"{', '.join(of)}: {why.reason}") for why, of in missing.items())
-    return replace(Verdict.of(server, lines, found), lacks=lacks)
+    return replace(Verdict.of(server, lines, found), last_hour=last_hour, lacks=lacks)
 
 
 def _storage_line(pool: Json) -> str:
@@ -78,7 +85,39 @@ def _of_storage(pool: Json) -> Iterator[Finding]:
     if pool["Replicated"]:
         yield from _of_nodes(pool)
         yield from _of_partitions(pool)
+    if review := pool.get("Review"):
+        yield from _of_clients(review["Failures"])
     yield from (finding("SupervisorWaits", each) for each in pool.get("Reasons", ()))
+
+
+def _of_clients(failures: list[Json]) -> Iterator[Finding]:
+    for failure in failures:
+        if failure["IsProblem"]:
+            count = failure["RecentCount"]
+            share = count / (count + failure["RecentlyServed"])
+            detail = f"{_failed(failure, count)} in the last two minutes, which is {share:.0%}"
+            yield finding(failure["Name"], detail)
+
+
+def _failed(failure: Json, count: int) -> str:
+    fate = FATES.get(failure["Name"], "failed")
+    return _at(failure["Where"], f"{counted(count, 'request')} {fate}")
+
+
+def _at(where: str, text: str) -> str:
+    return f"{where}: {text}" if where else text
+
+
+def _last_hour(review: Json) -> tuple[Event, ...]:
+    details = [
+        *(
+            (row, f"{row['Where']} for {duration(max(1, row['Seconds']))}".lstrip())
+            for row in review["Incidents"]
+        ),
+        *((row, _failed(row, row["Count"])) for row in review["Failures"]),
+    ]
+    events = (Event(row["Name"], detail, row["SecondsAgo"]) for row, detail in details)
+    return tuple(sorted(events, key=lambda event: event.seconds_ago // 60))
 
 
 def _of_nodes(pool: Json) -> Iterator[Finding]:

@@ -71,6 +71,17 @@ _PROBLEMS: Final = {
     ),
     "TriggerFails": Remedy("Read the function's log, and check that the function can be reached."),
     "KeyAway": Remedy("Put the key back, or enable it. Do not replace a volume."),
+    "TableThrottled": Remedy(
+        "Run `stator callers TABLE`, whose first row uses most of the units. Slow that client "
+        "down, or raise the table's units."
+    ),
+    "GatewaysOverloaded": Remedy(
+        "Find the busiest client with `stator callers`. Slow it down, or add gateways."
+    ),
+    "TableRequestsFail": Remedy(
+        "Look for the cause among the other findings and the last hour, and then in the gateways' "
+        "logs. `stator callers TABLE` shows who gets which error."
+    ),
     # Only `kubectl stator status` finds the following, in the pool's conditions.
     "PoolNotReady": Remedy("Run `kubectl describe pod` for the pods that are not ready."),
     "NotAccepted": Remedy("Change what the message names."),

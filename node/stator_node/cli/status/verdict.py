@@ -17,6 +17,7 @@ from stator_node.printing import printable
 WIDTH: Final = 100
 SCREEN_LINES: Final = 40
 DETAILS_SHOWN: Final = 3
+EVENTS_SHOWN: Final = 5
 DETAIL_CHARACTERS: Final = 280
 EXIT_CODES: Final = {"well": 0, "not well": 1, "unknown": 3}  # 2 is for wrong arguments.
 
@@ -41,6 +42,15 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
+class Event:
+    """Something of the last hour. It may be over, so it has no bearing on health."""
+
+    name: str
+    detail: str
+    seconds_ago: int  # since it was last seen
+
+
+@dataclass(frozen=True, slots=True)
 class Lack:
     """Something that production needs. It is advice, and has no bearing on health."""
 
@@ -56,6 +66,7 @@ class Verdict:
     server: str
     parts: dict[str, str]
     findings: tuple[Finding, ...]
+    last_hour: tuple[Event, ...] = ()  # the latest first
     lacks: tuple[Lack, ...] = ()
 
     @classmethod
@@ -76,8 +87,9 @@ class Verdict:
             Finding(Kind(it["kind"]), it["name"], tuple(it["details"]), it["remedy"], it["manual"])
             for it in told["findings"]
         )
+        last_hour = tuple(Event(**event) for event in told["last_hour"])
         lacks = tuple(Lack(**lack) for lack in told["lacks"])
-        return cls(told["server"], dict(told["parts"]), tuple(findings), lacks)
+        return cls(told["server"], dict(told["parts"]), tuple(findings), last_hour, lacks)
 
     @property
     def health(self) -> str:
@@ -103,25 +115,37 @@ class Verdict:
             "server": self.server,
             "parts": self.parts,
             "findings": findings,
+            "last_hour": [asdict(event) for event in self.last_hour],
             "lacks": [asdict(lack) for lack in self.lacks],
         }
 
     def to_text(self) -> str:
         """Findings that do not fit the screen are only named, and advice gives way to them."""
-        lines = [self._headline()]
+        lines, hour = [self._headline()], list(self._hour_lines())
         if self.parts:
             lines += ["", *(f"  {name:<9} {line}" for name, line in self.parts.items())]
         for number, finding in enumerate(self.findings):
             block = ["", *_lines_of(finding)]
-            if len(lines) + len(block) > SCREEN_LINES - 4:
+            if len(lines) + len(block) + len(hour) > SCREEN_LINES - 4:
                 names = ", ".join(each.name for each in self.findings[number:])
                 lines += ["", *_wrapped("", f"--output json also has the advice for: {names}.")]
                 break
             lines += block
+        lines += hour
         advice = [f"  {lack.text:<33} {lack.manual}" for lack in self.lacks]
         if advice and len(lines) + len(advice) + 2 <= SCREEN_LINES:
             lines += ["", "For production, it lacks:", *advice]
         return "".join(f"{printable(line)}\n" for line in lines)
+
+    def _hour_lines(self) -> Iterator[str]:
+        if self.last_hour:
+            yield from ("", "In the last hour:")
+        for event in self.last_hour[:EVENTS_SHOWN]:
+            minutes = event.seconds_ago // 60
+            when = f"{minutes} min ago" if minutes else "just now"
+            yield from _wrapped(f"  {when:<11}", printable(f"{event.name}: {event.detail}"))
+        if (more := len(self.last_hour) - EVENTS_SHOWN) > 0:
+            yield f"  and {more:,} more"
 
     def _headline(self) -> str:
         if self.health == "unknown":

@@ -35,7 +35,7 @@ def describe_action(action: Action) -> str:
         case RemoveReplica(partition_id=partition, replica_id=replica):
             return f"partition {partition} gives up replica {replica}"
         case TransferLeader(partition_id=partition, from_node_id=before, to_node_id=node_id):
-            return f"{_short(node_id)} leads partition {partition}, instead of {_short(before)}"
+            return f"{_short(before)} is asked to hand partition {partition} to {_short(node_id)}"
         case SplitPartition(partition_id=partition, at_hash=place, child_id=child):
             where = "among the keys of" if action.at_rest else "at"
             return f"partition {partition} is cut {where} {place:016x}: {child} begins there"

@@ -433,6 +433,10 @@ class Supervisor:
         task.add_done_callback(self._tasks.pop)
 
     async def _execute(self, action: Action) -> bool:
+        if isinstance(action, TransferLeader) and not self._view.links.is_up(action.to_node_id):
+            # A killed node leads nothing at once, but counts as alive until its silence is noticed.
+            self._in_flight = [each for each in self._in_flight if each.action != action]
+            return False
         # Tables are created and deleted by clients, and that is logged elsewhere.
         is_table = isinstance(action, CreatePartition | DeletePartition)
         is_news = not is_table and action not in self._logged

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.features.access.authorization.required import ALARM
 from stator_core.features.monitoring.cloudwatch.levels import Levels
+from stator_core.features.monitoring.last_hour import SHED
 from stator_core.features.monitoring.safeguards import Safeguard, lacking_in_gateway
 from stator_core.features.monitoring.usage.totals import Totals
+from stator_core.model.samples import Sample, events, series
 from stator_core.services import MONITORING, named
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.records import Records
 from stator_node.engine.usage import delivery
 from stator_node.features.monitoring.callers.answering import answer_questions
 from stator_node.features.monitoring.callers.asking import Callers
+from stator_node.features.monitoring.deleters import log_deleters
+from stator_node.features.monitoring.incidents import Incidents
 from stator_node.features.monitoring.insights import key_counters
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
 from stator_node.features.monitoring.review import Review
@@ -77,6 +82,8 @@ class Monitoring(Feature):
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         self.control(role)
         self._add_description(role, partial(_describe_one_process, role))
+        own = Incidents(lambda: [(it.cause.value, "") for it in role.problems], role.clock)
+        role.sources.add_samples(own.samples)
         meters, tables = data.meters, role.catalog.tables
         role.sources.add_samples(lambda: meters.samples({it.identifier for it in tables.values()}))
         role.add_metrics(meters.families)
@@ -86,6 +93,7 @@ class Monitoring(Feature):
         from stator_node.engine.supervisor.requests import AWAIT_QUESTION
         from stator_node.features.monitoring.insights import unsplittable
         from stator_node.features.monitoring.pool_overview import PoolOverview
+        from stator_node.features.monitoring.pool_watch import PoolWatch
 
         self.control(role)
         self.collector.fetches.append(partial(delivery.fetch, data.view))
@@ -93,12 +101,16 @@ class Monitoring(Feature):
         self.hot_keys.unsplittable = partial(unsplittable.listed, found, data.partition_calls)
         overview = PoolOverview(data.view, data.supervisor, role.catalog, role.clock)
         self._add_description(role, overview.describe)
+        watch = PoolWatch(data.view, data.supervisor.membership, role.clock)
+        incidents = Incidents(watch.present, role.clock)
+        role.sources.add_samples(incidents.samples)
+        role.run(incidents.run)
         self.callers.connected = data.connected
         role.internal[AWAIT_QUESTION] = self.callers.await_question
         role.at_stop(self.callers.close)
 
     def _add_description(self, role: ControlRole, describe: ApiOperation) -> None:
-        review = Review(role, describe, self._gateways_lack)
+        review = Review(role, describe, self.collector.history, self._gateways_lack)
         role.operations["StatorDescribePool"] = review.describe_pool
 
     def _gateways_lack(self) -> set[str]:
@@ -141,6 +153,8 @@ class Monitoring(Feature):
         )
 
     def gateway(self, role: GatewayRole) -> None:
+        log_deleters(role.operations)
+        role.sources.add_samples(_ShedRequests(role).samples)
         if (remote := role.control.remote) is None:
             self._own_gateway = role
             return  # It shares its sources with the control role.
@@ -167,6 +181,19 @@ class Monitoring(Feature):
         timings = NodeTimings(host)
         node.requests.register({OperationCode.TIMINGS: timings.answer})
         role.at_stop(timings.tasks.cancel)
+
+
+class _ShedRequests:
+    """Turns the totals of a gateway's queues into samples."""
+
+    def __init__(self, gateway: GatewayRole) -> None:
+        self._gateway = gateway
+        self._told = 0
+
+    def samples(self) -> Iterator[Sample]:
+        before, self._told = self._told, sum(queue.shed for queue in self._gateway.queues)
+        if self._told > before:
+            yield series(SHED), events(self._told - before)
 
 
 def _lacking_in(gateway: GatewayRole) -> list[Safeguard]:

@@ -9,7 +9,7 @@ NODES = [
 ]
 STATES = {"NO_LEADER": 0, "LACKS_COPY": 0, "MOVING": 0}
 POOL = {"Replicated": True, "Nodes": NODES, "States": STATES, "Troubled": [], "Problems": []}
-REVIEW = {"Lacks": []}
+REVIEW = {"Lacks": [], "Failures": [], "Incidents": []}
 WELL = {
     "storage": POOL | {"Reasons": [], "TableCount": 1, "PartitionCount": 2, "SizeBytes": 2048},
     "archive": {"Configured": True, "Tables": [{"LagSeconds": 4.2}], "FailedBackups": []},

@@ -109,3 +109,24 @@ def test_what_it_lacks_for_production_is_named_and_leaves_it_well():
     assert (verdict.health, verdict.findings) == ("well", ())
     assert "For production, it lacks:\n  an archive apart from" in verdict.to_text()
     assert Verdict.from_json(verdict.to_json()) == verdict
+
+
+@pytest.mark.parametrize("is_problem, health", [(True, "not well"), (False, "well")])
+def test_the_last_hour_is_shown_and_only_a_present_failure_is_a_problem(is_problem, health):
+    counts = {"Count": 900, "RecentCount": 86, "RecentlyServed": 14, "IsProblem": is_problem}
+    failure = {"Name": "TableThrottled", "Where": "GetItem on Shop", "SecondsAgo": 0, **counts}
+    incident = {"Name": "NodeSilent", "Where": "node \x1b in a", "Seconds": 12, "SecondsAgo": 70}
+    review = REVIEW | {"Failures": [failure], "Incidents": [incident]}
+
+    verdict = judge("it", WELL | {"storage": WELL["storage"] | {"Review": review}})
+
+    assert verdict.health == health
+    assert (
+        "86 requests throttled in the last two minutes, which is 86%" in verdict.to_text()
+    ) is is_problem
+    assert verdict.to_text().splitlines()[-3:] == [
+        "In the last hour:",
+        "  just now   TableThrottled: GetItem on Shop: 900 requests throttled",
+        r"  1 min ago  NodeSilent: node \x1b in a for 12 s",
+    ]
+    assert Verdict.from_json(verdict.to_json()) == verdict

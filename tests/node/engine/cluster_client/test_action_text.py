@@ -33,7 +33,7 @@ LINES: dict[Action, str] = {
     PromoteLearner(7, 1, EPOCHS, 4, None): "replica 4 of partition 7 gets a vote",
     PromoteLearner(7, 1, EPOCHS, 4, 2): "replica 4 of partition 7 replaces 2",
     RemoveReplica(7, 1, EPOCHS, 2): "partition 7 gives up replica 2",
-    TransferLeader(7, 1, 3, *NODES[:2]): "bbbbbbbb leads partition 7, instead of aaaaaaaa",
+    TransferLeader(7, 1, 3, *NODES[:2]): "aaaaaaaa is asked to hand partition 7 to bbbbbbbb",
     SplitPartition(7, 1, EPOCHS, 1 << 63, 8): (
         "partition 7 is cut at 8000000000000000: 8 begins there"
     ),
