@@ -175,8 +175,22 @@ AskRegion = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any] | None]]
 # Answers one member of such a message. It is given the sender's Region first.
 RegionListener = Callable[[str, Any], Awaitable[dict[str, Any]]]
 
-# Called for a request that is refused before it is executed: operation or "", body, error.
-RefusalCallback = Callable[[str, dict[str, Any], BaseException], None]
+
+class RefusalCallback(Protocol):
+    """Is called for a request that is refused before it is executed. `operation` may be empty."""
+
+    def __call__(
+        self,
+        operation: str,
+        body: dict[str, Any],
+        error: BaseException,
+        caller: Caller | None = None,
+    ) -> None: ...
+
+
+def stranger_at(address: str) -> Caller:
+    """Return the caller of a request that was not authenticated, for a `RefusalCallback`."""
+    return Caller("", "", "", origin=Origin(address))
 
 
 def ignore_refusal(

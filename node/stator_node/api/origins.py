@@ -22,10 +22,10 @@ USER_AGENT_CHARACTERS_MAX: Final = 1024
 class Peer:
     """The other end of one connection. It nearly always signs as it did before."""
 
-    __slots__ = ("_address", "_agent", "_cache", "_caller", "_is_secure", "_signer", "receipt")
+    __slots__ = ("_agent", "_cache", "_caller", "_is_secure", "_signer", "address", "receipt")
 
     def __init__(self, address: str = "", is_secure: bool = False, cache: CachePort = "") -> None:
-        self._address, self._is_secure, self._cache = address, is_secure, cache
+        self.address, self._is_secure, self._cache = address, is_secure, cache
         self._signer: Caller | None = None
         self._agent = b""
         self.receipt = Receipt()
@@ -34,7 +34,7 @@ class Peer:
         """Return the signer as a caller with this connection's origin."""
         if signer is not self._signer or agent != self._agent:
             text = agent[:USER_AGENT_CHARACTERS_MAX].decode("latin-1")
-            origin = Origin(self._address, self._is_secure, text, self._cache)
+            origin = Origin(self.address, self._is_secure, text, self._cache)
             self._caller = replace(signer, origin=origin, receipt=self.receipt)
             self._signer, self._agent = signer, agent
         return self._caller

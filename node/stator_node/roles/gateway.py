@@ -11,7 +11,13 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.operations.caller_counts import CallerCounts
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.engine.usage.deltas import Sources
-from stator_node.interfaces import ApiOperation, Caller, Clock, Executor, ignore_refusal
+from stator_node.interfaces import (
+    ApiOperation,
+    Clock,
+    Executor,
+    RefusalCallback,
+    ignore_refusal,
+)
 from stator_node.pending import Pending
 from stator_node.problems import Problems
 from stator_node.roles.role import Role
@@ -65,18 +71,6 @@ class KnownTables(Protocol):
 
     def check_catalog(self) -> None:
         """Raise ServiceUnavailable while `tables` may lack any table, however old."""
-
-
-class TurnedAway(Protocol):
-    """A `RefusalCallback` that also takes the caller, if the request was authenticated."""
-
-    def __call__(
-        self,
-        operation: str,
-        body: dict[str, Any],
-        error: BaseException,
-        caller: Caller | None = None,
-    ) -> None: ...
 
 
 class RequestQueue(Protocol):
@@ -134,7 +128,7 @@ class GatewayRole(Role):
         self.sources = sources
         self.clock = clock
         self.checks_keys = False  # whether a key that it does not know is refused
-        self.turned_away: TurnedAway = ignore_refusal
+        self.turned_away: RefusalCallback = ignore_refusal
         # Brings `known` up to date where that may lag: `CatalogReader.confirm`.
         self.read_catalog: Callable[[], Pending[None]] | None = None
         self.answered: Callable[[], float] = float  # counts requests, once it is assembled

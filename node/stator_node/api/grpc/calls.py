@@ -45,7 +45,14 @@ from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.json_body import TOO_MANY_WAIT
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
-from stator_node.interfaces import Caller, Executor, Receipt, RefusalCallback, ignore_refusal
+from stator_node.interfaces import (
+    Caller,
+    Executor,
+    Receipt,
+    RefusalCallback,
+    ignore_refusal,
+    stranger_at,
+)
 from stator_node.pending import Pending, wait_until_set
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
@@ -207,7 +214,8 @@ class GrpcCalls:
             caller = self._caller_of(call)
             body = await self._messages[name].read(call.request)
         except DynamoDBError as error:
-            self._turned_away(name, {}, error)
+            address = self._callers.origin_of(call.connection.peer, {}).address
+            self._turned_away(name, {}, error, stranger_at(address))
             raise
         if size := _bytes_to_reserve(name, body):
             call.reservation = self._answer_room.reserve(table_in(call.request), size)

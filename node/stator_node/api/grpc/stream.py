@@ -162,12 +162,14 @@ class Stream:
             call.lane.waiting.append(call)
         self.go_on()
 
-    def refuse(self, calls: Any, error: DynamoDBError) -> None:
+    def refuse(self, calls: Any, error: DynamoDBError, caller: Caller | None = None) -> None:
         """Answer these `Call` messages with an error, without looking at their requests."""
         gateway, body = self._gateway, error_body(error)
         for sent in calls:
             operation = sent.operation
-            gateway.turned_away(operation if operation in gateway.operations else "", {}, error)
+            gateway.turned_away(
+                operation if operation in gateway.operations else "", {}, error, caller
+            )
             self.outbox.add(sent.id, body, True, None)
 
     def go_on(self) -> None:

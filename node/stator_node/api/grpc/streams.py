@@ -21,6 +21,7 @@ from stator_node.api.grpc.callers import Callers
 from stator_node.api.grpc.signing import DATE, SIGNATURE
 from stator_node.api.grpc.stream import Gateway, Stream
 from stator_node.api.grpc.stream_wire import IS_ENDING, METHOD, BadBatch, read_batch
+from stator_node.interfaces import stranger_at
 from stator_node.pending import wait_until_set
 
 TIMER_SECONDS_MIN: Final = 0.005  # Deadlines that are closer to each other share a timer.
@@ -163,7 +164,7 @@ class Exchange:
         try:
             signer = self._callers.identify(METHOD, batch, metadata, self._origin)
         except DynamoDBError as error:
-            self._stream.refuse(calls, error)
+            self._stream.refuse(calls, error, stranger_at(self._origin.address))
             return
         self._stream.take(calls, signer)
         if self._stream.next_deadline < self._timer_at:

@@ -40,7 +40,7 @@ from stator_node.api.http.response import (
 from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
-from stator_node.interfaces import Executor, RefusalCallback
+from stator_node.interfaces import Executor, RefusalCallback, stranger_at
 from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
 from stator_node.web_pages import page_of
@@ -153,7 +153,8 @@ class Responder(asyncio.Protocol):
             taken.answer.listen(self._settle_other)
         except Exception as error:  # noqa: BLE001  # _fail logs it
             if not operation:
-                server.turned_away(server.reader.operation_in(headers), {}, error)
+                stranger = stranger_at(self._peer.address)
+                server.turned_away(server.reader.operation_in(headers), {}, error, stranger)
             elif slow.now() - began + queued >= slow.seconds:
                 self._log_slow((operation, document, queued, began, None), error)
             self._fail(error, operation)

@@ -14,7 +14,7 @@ from stator_node.cli.command import Command, run_of, unchecked
 from stator_node.cli.server_flags import add_endpoint
 from stator_node.features.capacity import flags as capacity_flags
 
-CALLERS_PURPOSE = "show the busiest, most denied and most throttled callers"
+CALLERS_PURPOSE = "show who consumes the most units, and whose requests fail"
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"
 
 

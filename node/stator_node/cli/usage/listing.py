@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from typing import Final
 
 from stator_core.json_types import Json
@@ -22,6 +23,11 @@ TITLES: Final = {
 WAYS: Final = ("OnDemand", "AsProvisioned", "ForPeak", "AutoScaled")
 EXTRAS: Final = ("Backups", "Restores", "Exports", "Imports", "TransferToRegions", "TransferOut")
 _ARN_PREFIX: Final = re.compile(r"^arn:aws:(?:iam|sts)::\d+:")
+# A policy names other actions for these, so only the whole request can be explained.
+_OF_OTHER_ACTIONS: Final = (
+    *("TransactGetItems", "TransactWriteItems"),
+    *("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"),
+)
 NO_INSIGHTS: Final = (
     "Contributor insights are off. Switch them on for a table:\n"
     "aws dynamodb update-contributor-insights --contributor-insights-action ENABLE --table-name …\n"
@@ -32,18 +38,21 @@ def callers_listing(answer: Json) -> str:
     """Format an answer of StatorListCallers."""
     rows = [
         (
-            _principal(each.get("Principal")),
-            each.get("TableName", "-"),
-            each["Operation"],
-            f"{each['RequestsPerSecond']:,.2f}",
-            *(f"{each[kind]:,}" for kind in ("Requests", "Denied", "Throttled")),
+            _caller(entry),
+            _resource(entry) or "-",
+            entry["Operation"],
+            *(f"{entry[rate]:,.2f}" for rate in ("UnitsPerSecond", "RequestsPerSecond")),
+            *(f"{entry[kind]:,}" for kind in ("Requests", "Denied", "Throttled", "OtherErrors")),
+            next(iter(entry["ErrorCounts"]), "-"),
         )
-        for each in answer["Callers"]
+        for entry in answer["Callers"]
     ]
     last = f"in the last {duration(answer['Seconds'])}"
-    head = "PRINCIPAL TABLE OPERATION REQUESTS/S REQUESTS DENIED THROTTLED"
+    head = "PRINCIPAL TABLE OPERATION UNITS/S REQUESTS/S REQUESTS DENIED THROTTLED ERRORS MOSTLY"
     text = table_text(head, rows)
     text += f"These requests came {last}.\n" if rows else f"No request was counted {last}.\n"
+    if questions := [line for line in map(_question, answer["Callers"]) if line]:
+        text += "To see why a policy denies them:\n" + "".join(f"  {it}\n" for it in questions)
     if answer["Error"]:
         text += f"There were many callers, so each count may be {answer['Error']:,} too low.\n"
     if unanswered := answer["UnansweredGateways"]:
@@ -56,9 +65,27 @@ def callers_listing(answer: Json) -> str:
     return text
 
 
-def _principal(name: str | None) -> str:
+def _caller(entry: Json) -> str:
     """Shorten an ARN to `user/NAME` or `assumed-role/ROLE/SESSION`. Other names are key ids."""
-    return "(unauthenticated)" if name is None else printable(_ARN_PREFIX.sub("", name))
+    if "Principal" not in entry:
+        return printable(f"(unauthenticated) {entry.get('Address', '')}".rstrip())
+    return printable(_ARN_PREFIX.sub("", entry["Principal"]))
+
+
+def _resource(entry: Json) -> str:
+    """Name the table or index as `stator access explain --resource` takes it."""
+    return "/index/".join(entry[name] for name in ("TableName", "IndexName") if name in entry)
+
+
+def _question(entry: Json) -> str:
+    """Return the command that explains a row's denials, or "" if there is none."""
+    kind, _, name = _caller(entry).partition("/")
+    who = {"user": f"--user={name.rpartition('/')[2]}", "assumed-role": f"--role={name}"}.get(kind)
+    if not entry["Denied"] or who is None or "TableName" not in entry:
+        return ""
+    is_action = entry["Operation"] not in _OF_OTHER_ACTIONS
+    about = f"--resource={_resource(entry)}" if is_action else "--request=file://REQUEST.json"
+    return shlex.join(("stator", "access", "explain", who, entry["Operation"], about))
 
 
 def hot_listing(answer: Json) -> str:

@@ -21,11 +21,17 @@ from stator_core.json_types import Body
 from stator_core.model.samples import events, of_table, series, value
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import OF_ONE_TABLE
+from stator_node.engine.operations import unit_samples
 from stator_node.engine.operations.caller_counts import CallerCounts
 from stator_node.engine.operations.request_counts import RequestCounts
-from stator_node.engine.operations.request_tables import ONLY_TABLE, stream_of, tables_of
+from stator_node.engine.operations.request_tables import (
+    ONLY_TABLE,
+    index_of_statement,
+    stream_of,
+    tables_of,
+)
 from stator_node.interfaces import Caller, Clock, Executor
-from stator_node.pending import Pending
+from stator_node.pending import Pending, then
 
 UNFORESEEN: Final = "InternalServerError"  # what clients get for anything else
 # Names of errors, and the codes of a transaction's or batch's members.
@@ -46,6 +52,8 @@ NO_USER_ERRORS: Final = THROTTLED | {
     *("ConditionalCheckFailedException", "ConditionalCheckFailed", "None")
 }
 CONFLICTS: Final = ("TransactionConflictException", "TransactionConflict")
+_METERED: Final = frozenset(unit_samples.LEAST_UNITS)
+_WITH_INDEX: Final = frozenset(("Query", "Scan", "SearchVectors", "ExecuteStatement"))
 # No item holds these bytes: an attribute's value is an object, and a string's quotes are escaped.
 _RECORD_SIZE: Final = re.compile(rb'"SizeBytes":(\d+)')
 _FAILED_MEMBER: Final = b'"Error":{"Code":"'
@@ -70,6 +78,39 @@ class CountedExecutor:
     def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
         """Execute a request and count its outcome, which is passed on unchanged."""
         began = self._monotonic()
+        if operation in _METERED and self.callers.is_due(caller, operation, body, began):
+            return self._measure(operation, body, caller, began)
+        return self._count(operation, body, caller, began)
+
+    def _measure(
+        self, operation: str, body: Body, caller: Caller, began: float
+    ) -> bytes | Pending[bytes]:
+        asks = not unit_samples.asks_itself(body) and unit_samples.may_ask(operation, body, caller)
+        answer = self._count(operation, unit_samples.asking(body) if asks else body, caller, began)
+        measured = partial(self._measured, operation, body, caller, asks)
+        return measured(answer) if isinstance(answer, bytes) else then(answer, measured)
+
+    def _measured(
+        self, operation: str, body: Body, caller: Caller, has_asked: bool, answer: bytes
+    ) -> bytes:
+        """Note a request's units, and return the answer that its client has asked for."""
+        if has_asked:
+            answer, units = unit_samples.split(answer)
+        elif unit_samples.asks_itself(body):
+            units = unit_samples.split(answer)[1]
+        else:
+            units = unit_samples.estimated(operation, body)
+        for sent, consumed in units.items():
+            if table := self._existing(sent):
+                index = self._existing_index(table, operation, body)
+                tally = self.callers.tally_of(caller, table, operation, index)
+                tally.measured += 1
+                tally.measured_units += consumed
+        return answer
+
+    def _count(
+        self, operation: str, body: Body, caller: Caller, began: float
+    ) -> bytes | Pending[bytes]:
         try:
             answer = self._execute(operation, body, caller)
         except BaseException as error:
@@ -104,6 +145,7 @@ class CountedExecutor:
         if usual is not None:
             find = ONLY_TABLE.get(operation)
             sent = body.get("TableName", "") if find is None else find(body)
+            index = _index_of(operation, body) if operation in _WITH_INDEX else ""
             if (timing := usual.get(sent)) is not None:
                 timing.add(seconds)
                 tally = timing.last_caller
@@ -111,15 +153,16 @@ class CountedExecutor:
                     tally is not None
                     and tally.access_key == caller.access_key
                     and tally.principal is caller.principal
+                    and tally.index == index
                     and began < tally.until
                 ):
                     tally.requests += 1
                 else:
-                    timing.last_caller = self.callers.count(caller, sent, operation, began)
+                    timing.last_caller = self.callers.count(caller, sent, operation, began, index)
                 return
             if table := self._existing(sent):
                 self._counts.of_usual(operation, table).add(seconds)
-                self.callers.count(caller, table, operation, began)
+                self.callers.count(caller, table, operation, began, index)
                 return
         if operation == "GetRecords":
             self._returned(body, caller, seconds, answer)
@@ -152,18 +195,24 @@ class CountedExecutor:
         self._timed(operation, tables, name, seconds)
         if not isinstance(error, DynamoDBError) or error.http_status >= 500:
             self._once_each("SystemErrors", operation, tables)
-            self._count_caller(operation, body, caller, tables, [])
+            self._count_caller(operation, body, caller, tables, [], name)
             return
         reasons: list[dict[str, Any]] = error.members.get("CancellationReasons", [])
         codes = [each["Code"] for each in reasons] or [name]
         self._refused(operation, tables, codes if reasons else codes * len(tables), is_whole=True)
-        self._count_caller(operation, body, caller, tables, codes)
+        self._count_caller(operation, body, caller, tables, codes, name)
         is_of_another_service = ":" in operation
         if not NO_USER_ERRORS.issuperset(codes) and not is_of_another_service:
             self._counts.note(series("UserErrors"), events(1))
 
     def _count_caller(
-        self, operation: str, body: Body, caller: Caller | None, tables: list[str], codes: list[str]
+        self,
+        operation: str,
+        body: Body,
+        caller: Caller | None,
+        tables: list[str],
+        codes: list[str],
+        error: str = "",
     ) -> None:
         """Count a request once for each of its tables. `codes` are its error, or its members'."""
         if not tables:
@@ -172,12 +221,18 @@ class CountedExecutor:
         known, now = operation if operation in self.operations else "unknown", self._monotonic()
         members = list(zip(tables, codes, strict=True)) if len(codes) == len(tables) else []
         for table in dict.fromkeys(tables):
-            tally = self.callers.count(caller, table, known, now)
+            index = self._existing_index(table, operation, body)
+            tally = self.callers.count(caller, table, known, now, index)
             own = [code for name, code in members if name == table] or codes
+            name = error
             if not DENIED.isdisjoint(own):
                 tally.denied += 1
+                name = error or "AccessDeniedException"  # of a batch's member
             elif not THROTTLED.isdisjoint(own):
                 tally.throttled += 1
+                continue
+            if name:
+                tally.errors[name] = tally.errors.get(name, 0) + 1
 
     def _refused(
         self, operation: str, tables: list[str], codes: list[str], *, is_whole: bool
@@ -206,7 +261,21 @@ class CountedExecutor:
     def _tables_of(self, operation: str, body: Body) -> list[str]:
         return [self._existing(each) for each in tables_of(operation, body)]
 
+    def _existing_index(self, table: str, operation: str, body: Body) -> str:
+        """Return the index that a request reads, if the table has it, or ""."""
+        wanted = _index_of(operation, body) if operation in _WITH_INDEX else ""
+        known = self._tables().get(table) if wanted else None
+        indexes = () if known is None else (*known.indexes, *known.vector_indexes)
+        return wanted if any(index.name == wanted for index in indexes) else ""
+
     def _existing(self, sent: str) -> str:
         """Return the name of the table that a name or ARN means, or ""."""
         table = self._tables().get(sent.rpartition("/")[2])
         return table.name if table is not None and sent in (table.name, table.arn) else ""
+
+
+def _index_of(operation: str, body: Body) -> str:
+    if operation == "ExecuteStatement":
+        return index_of_statement(body.get("Statement"))
+    name = body.get("IndexName")
+    return name if isinstance(name, str) else ""

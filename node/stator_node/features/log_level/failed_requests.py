@@ -80,10 +80,12 @@ class FailedRequests:
 def logging_refusals(count: RefusalCallback, operations: frozenset[str]) -> RefusalCallback:
     """Also log what a server refuses before it knows the caller, such as a wrong signature."""
 
-    def refused(operation: str, body: Body, error: BaseException) -> None:
+    def refused(
+        operation: str, body: Body, error: BaseException, caller: Caller | None = None
+    ) -> None:
         known = operation if operation in operations else "unknown"
         logger.debug("refused request: operation=%s error=%s", known, _code_of(error))
-        count(operation, body, error)
+        count(operation, body, error, caller)
 
     return refused
 

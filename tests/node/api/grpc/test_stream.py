@@ -86,7 +86,7 @@ async def test_a_bad_call_fails_alone_and_is_counted(bad, error):
     await world.send(call_of(1), bad, call_of(3))
     assert world.errors() == sorted([(1, ""), (bad.id, error), (3, "")])
     assert len(world.table.asked) == 2
-    ((operation, _, refusal),) = world.refusals
+    ((operation, _, refusal, *_),) = world.refusals
     assert refusal.name() == error
     assert operation in {"", *world.gateway.operations}, "a client cannot invent a metric's label"
     assert world.gateway.budget.held_bytes == 0

@@ -84,8 +84,12 @@ def test_a_user_sees_the_callers_of_her_table_alone_and_is_audited(
     server.stop()
 
     printed = capsys.readouterr()
-    (row,) = (line.split() for line in printed.out.splitlines() if " Scan " in line)
-    assert (row[:2], row[4:]) == (["user/ann", "Hers"], ["2", "2", "0"])
+    (row,) = (
+        line.split()
+        for line in printed.out.splitlines()
+        if line.startswith("user/ann") and " Scan " in line
+    )
+    assert (row[:2], row[5:8]) == (["user/ann", "Hers"], ["2", "2", "0"])
     assert codes == [0, 1, 1] and "Theirs" not in printed.out
     records = audits.records_in((tmp_path / "audit").read_text(), eventName="StatorListCallers")
     assert [("errorCode" in each) for each in records] == [False, True, True]

@@ -63,19 +63,39 @@ def test_costs_are_added_up_where_all_tables_have_them():
 
 def test_callers_names_stay_text_and_what_is_missing_is_said():
     counts = {"Operation": "Scan", "RequestsPerSecond": 20, "Requests": 1_200, "Throttled": 0}
+    counts |= {"UnitsPerSecond": 5, "OtherErrors": 0, "ErrorCounts": {}}
     callers = [
-        counts | {"Principal": "arn:aws:sts::1:assumed-role/r/s", "TableName": "Art", "Denied": 7},
+        counts
+        | {
+            "Principal": "arn:aws:sts::1:assumed-role/r/s",
+            "TableName": "Art",
+            "IndexName": "by",
+            "Denied": 7,
+        },
         counts | {"Principal": "\x1b[2J\n", "Denied": 0},
-        counts | {"Denied": 1_200},
+        counts | {"Denied": 1_200, "Address": "::1", "ErrorCounts": {"Expired": 1_200}},
     ]
     gateways = {"AnsweredGatewayCount": 2, "UnansweredGateways": ["gateway-c"]}
 
     text = callers_listing({"Seconds": 60, "Callers": callers, "Error": 3, **gateways})
 
     assert [line.split() for line in text.splitlines()[1:4]] == [
-        ["assumed-role/r/s", "Art", "Scan", "20.00", "1,200", "7", "0"],
-        ["\\x1b[2J\\n", "-", "Scan", "20.00", "1,200", "0", "0"],
-        ["(unauthenticated)", "-", "Scan", "20.00", "1,200", "1,200", "0"],
+        ["assumed-role/r/s", "Art/index/by", "Scan", "5.00", "20.00", "1,200", "7", "0", "0", "-"],
+        ["\\x1b[2J\\n", "-", "Scan", "5.00", "20.00", "1,200", "0", "0", "0", "-"],
+        [
+            "(unauthenticated)",
+            "::1",
+            "-",
+            "Scan",
+            "5.00",
+            "20.00",
+            "1,200",
+            "1,200",
+            "0",
+            "0",
+            "Expired",
+        ],
     ]
+    assert "  stator access explain --role=r/s Scan --resource=Art/index/by\n" in text
     assert "may be 3 too low" in text and "1 of 3 gateways did not answer" in text
     assert text.endswith("\n  gateway-c\n")

@@ -10,12 +10,12 @@ from stator_core.errors import (
     ThrottlingException,
     UnrecognizedClientException,
 )
-from stator_core.features.monitoring.callers.history import KINDS, row_of
+from stator_core.features.monitoring.callers.history import COUNTS, row_of
 from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_core.requests.transactions.actions import cancelled, reason_of
-from stator_node.engine.operations.caller_counts import FRESH_MAX, CallerCounts
+from stator_node.engine.operations.caller_counts import FRESH_MAX, MEASURED_MAX, CallerCounts
 from stator_node.engine.operations.request_metrics import CountedExecutor
-from stator_node.interfaces import Caller
+from stator_node.interfaces import Caller, stranger_at
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 
@@ -27,7 +27,7 @@ MUSIC = {"TableName": "Music"}
 def rows(counts, minutes=5):
     sketches = counts.summary(minutes, None).sketches
     return {
-        " ".join(row_of(key)): tuple(sketches[kind].counts.get(key, 0) for kind in KINDS)
+        " ".join(row_of(key)[:3]): tuple(sketches[kind].counts.get(key, 0) for kind in COUNTS)
         for key in sketches["Requests"].counts
     }
 
@@ -105,7 +105,7 @@ def test_many_long_key_ids_are_not_held():
     for number in range(FRESH_MAX + 10):
         counts.count(Caller("k" * 9_000 + str(number), "1", "r"), "", "Scan", clock.monotonic())
 
-    assert len(counts._fresh) == 10 and max(len(name) for name, _, _ in counts._fresh) <= 200
+    assert len(counts._fresh) == 10 and max(len(name) for name, *_ in counts._fresh) <= 200
 
 
 def test_runs_of_one_caller_are_counted_exactly_across_other_callers_and_looks():
@@ -117,3 +117,26 @@ def test_runs_of_one_caller_are_counted_exactly_across_other_callers_and_looks()
         counts = {row.split()[0]: count for row, (count, _, _) in rows(counted.callers).items()}
 
     assert counts == {"key": 10, "other": 2, "user/ann": 4, "her-key": 2}
+
+
+def test_few_requests_are_measured_and_a_seldom_caller_among_many_gets_its_turn():
+    counts, busy = CallerCounts(ManualClock()), [Caller(f"key-{n}", "1", "r") for n in range(200)]
+    measured = seldom = 0
+    for second in range(10):
+        measured += sum(counts.is_due(caller, "Query", MUSIC, second) for caller in busy)
+        seldom += counts.is_due(ANN, "Query", MUSIC, second + 0.9)
+
+    assert seldom and measured <= 10 * MEASURED_MAX
+
+
+def test_strangers_from_many_addresses_are_not_held():
+    counted = counted_executor()
+    for number in range(3 * FRESH_MAX):
+        for address in (f"10.0.{number // 250}.{number % 250}", "10.9.9.9"):
+            counted.turned_away(
+                "GetItem", {}, UnrecognizedClientException("?"), stranger_at(address)
+            )
+
+    assert len(counted.callers._fresh) <= FRESH_MAX
+    denied = counted.callers.summary(5, None).sketches["Denied"]
+    assert len(denied.counts) <= 200 and row_of(denied.top(1)[0][0]).address == "10.9.9.9"

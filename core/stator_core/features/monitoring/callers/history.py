@@ -1,13 +1,14 @@
-"""Keeps one gateway's requests of the last minutes by principal, table and operation.
+"""Keeps one gateway's requests of the last minutes by principal, table, index and operation.
 
-Each minute has a sketch of all requests, one of the denied and one of the throttled, so that a busy
-client does not push out one that is seldom but always refused.
+Each minute has a sketch for each of `KINDS`, so that a busy client pushes out neither one that is
+seldom but costly, nor one that is seldom but always refused.
 
-Invariant: the history holds under 8 MiB, whatever names clients send.
+Invariant: the history holds under 16 MiB, whatever names clients send.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -18,24 +19,34 @@ MINUTE: Final = 60
 MINUTES_MAX: Final = 15
 ROWS: Final = 200  # in each sketch
 PRINCIPAL_BYTES_MAX: Final = 200
-KINDS: Final = ("Requests", "Denied", "Throttled")
+COUNTS: Final = ("Requests", "Denied", "Throttled")
+UNITS: Final = "Units"
+FAILURES: Final = "Failures"  # all but throttling; only these rows have an `error`
+KINDS: Final = (*COUNTS, UNITS, FAILURES)
 
 
 class Row(NamedTuple):
-    """`principal` is empty if nobody was authenticated, and `table` if no existing one is named."""
+    """`principal` is empty if nobody was authenticated, and `table` if no existing one is named.
+
+    Only a row without a principal has an `address`.
+    """
 
     principal: str
     table: str
     operation: str
+    index_name: str = ""
+    address: str = ""
+    error: str = ""
 
     def key(self) -> bytes:
         """Return the row's key in a sketch. Only the principal can hold a space, so it is last."""
-        return f"{self.table} {self.operation} {self.principal}".encode(errors="replace")
+        words = self.table, self.operation, self.index_name, self.address, self.error
+        return " ".join((*words, self.principal)).encode(errors="replace")
 
 
 def row_of(key: bytes) -> Row:
-    table, operation, principal = key.decode().split(" ", 2)
-    return Row(principal, table, operation)
+    *words, principal = key.decode().split(" ", 5)
+    return Row(principal, *words)
 
 
 def shortened(principal: str) -> str:
@@ -92,14 +103,26 @@ class CallerHistory:
         self._started_at = started_at
         self._minutes: dict[int, Summary] = {}
 
-    def add(self, at: float, row: Row, requests: int, denied: int, throttled: int) -> None:
+    def add(
+        self,
+        at: float,
+        row: Row,
+        requests: int,
+        denied: int,
+        throttled: int,
+        units: float = 0.0,
+        errors: Mapping[str, int] | None = None,
+    ) -> None:
+        """`errors` counts the failures by name."""
         minute = int(at // MINUTE)
         if minute not in self._minutes:
             self._begin(minute)
         key, sketches = row.key(), self._minutes[minute].sketches
-        for kind, count in zip(KINDS, (requests, denied, throttled), strict=True):
+        for kind, count in zip((*COUNTS, UNITS), (requests, denied, throttled, units), strict=True):
             if count:
                 sketches[kind].add(key, count)
+        for error, count in (errors or {}).items():
+            sketches[FAILURES].add(row._replace(error=error).key(), count)
 
     def summary(self, now: float, minutes: int, table: str | None = None) -> Summary:
         """Sum up the present minute and so many before it, for one table or for all."""

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 import math
+from collections import Counter, defaultdict
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from stator_core.features.monitoring.callers.history import MINUTES_MAX, Summary, row_of
+from stator_core.features.monitoring.callers.history import (
+    COUNTS,
+    FAILURES,
+    MINUTES_MAX,
+    UNITS,
+    Row,
+    Summary,
+    row_of,
+)
 from stator_core.json_types import Body, Members
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
@@ -26,17 +35,22 @@ class ListCallers(NamedTuple):
     limit: int
 
     def answer(self, summaries: Collection[Summary], unanswered: Collection[str]) -> Members:
-        """List the `limit` busiest rows, and as many of the most denied and the most throttled."""
+        """List the first `limit` rows of each sketch, by the units that they have consumed."""
         whole = Summary()
         for summary in summaries:
             whole.merge(summary)
-        seconds, sketches = max(whole.seconds, 1.0), whole.sketches.values()
-        keys = {key for sketch in sketches for key, _ in sketch.top(self.limit)}
-        entries = [_entry(key, whole, seconds) for key in sorted(keys)]
+        seconds, sketches = max(whole.seconds, 1.0), whole.sketches
+        errors: defaultdict[Row, Counter[str]] = defaultdict(Counter)
+        for key, count in sketches[FAILURES].counts.items():
+            row = row_of(key)
+            errors[row._replace(error="")][row.error] = round(count)
+        keys = (key for sketch in sketches.values() for key, _ in sketch.top(self.limit))
+        rows = sorted({row_of(key)._replace(error="") for key in keys})
+        entries = [_entry(row, whole, errors[row], seconds) for row in rows]
         return {
             "Seconds": round(seconds),
-            "Callers": sorted(entries, key=lambda each: -each["Requests"]),
-            "Error": math.ceil(max(sketch.error for sketch in sketches)),
+            "Callers": sorted(entries, key=lambda entry: (-entry[UNITS], -entry["Requests"])),
+            "Error": math.ceil(max(sketches[kind].error for kind in (*COUNTS, FAILURES))),
             "AnsweredGatewayCount": len(summaries),
             "UnansweredGateways": sorted(unanswered),
         }
@@ -52,11 +66,26 @@ def parse(body: Body) -> ListCallers:
     return ListCallers(name, body.get("Minutes") or MINUTES, body.get("Limit") or LIMIT)
 
 
-def _entry(key: bytes, whole: Summary, seconds: float) -> Members:
-    row = row_of(key)
-    names = {"Principal": row.principal, "TableName": row.table, "Operation": row.operation}
-    counts = {kind: round(sketch.counts.get(key, 0)) for kind, sketch in whole.sketches.items()}
+def _entry(row: Row, whole: Summary, errors: Counter[str], seconds: float) -> Members:
+    names = {
+        "Principal": row.principal,
+        "Address": row.address,
+        "TableName": row.table,
+        "IndexName": row.index_name,
+        "Operation": row.operation,
+    }
+    key = row.key()
+    counts = {kind: round(whole.sketches[kind].counts.get(key, 0)) for kind in COUNTS}
+    counts["OtherErrors"] = max(0, errors.total() - counts["Denied"])
     # The sketch of all requests may have dropped a row that another sketch still has.
-    counts["Requests"] = max(counts["Requests"], counts["Denied"] + counts["Throttled"])
-    rate = round(counts["Requests"] / seconds, 3)
-    return {member: it for member, it in names.items() if it} | counts | {"RequestsPerSecond": rate}
+    failed = counts["Denied"] + counts["Throttled"] + counts["OtherErrors"]
+    counts["Requests"] = max(counts["Requests"], failed)
+    units = whole.sketches[UNITS].counts.get(key, 0.0)
+    return {
+        **{member: name for member, name in names.items() if name},
+        **counts,
+        "RequestsPerSecond": round(counts["Requests"] / seconds, 3),
+        UNITS: round(units, 1),
+        "UnitsPerSecond": round(units / seconds, 3),
+        "ErrorCounts": dict(errors.most_common()),
+    }

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.model.tables.table import Table
 from stator_node.features.access.accounts.account_cache import AccountCache
-from stator_node.interfaces import Caller, Clock, ignore_refusal
+from stator_node.interfaces import Caller, Clock, RefusalCallback, ignore_refusal
 from stator_node.pending import Pending
-from stator_node.roles.gateway import KnownTables, TurnedAway
+from stator_node.roles.gateway import KnownTables
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
@@ -47,7 +47,7 @@ class GatewayParts:
     place: Place
     clock: Clock
     readers: Callable[[], Readers]
-    turned_away: TurnedAway = ignore_refusal
+    turned_away: RefusalCallback = ignore_refusal
     look_up: LookUp | None = None
     may_lag: bool = False  # `known` is a view, and not the catalog
     kept_max: int = 16_384  # fast paths, and as many plans

@@ -33,7 +33,7 @@ from stator_node.api.unauthenticated_limit import NOBODY, UnauthenticatedLimit
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.methods import Answer, Client, DaxContext, Methods
 from stator_node.features.cache.dax.signatures import SERVICE, signed_headers
-from stator_node.interfaces import Caller
+from stator_node.interfaces import Caller, stranger_at
 from stator_node.pending import Pending
 
 _UNSIGNED: Final = Caller("", "", "", principal=NOBODY)
@@ -311,7 +311,9 @@ class DaxConnection(asyncio.Protocol):
             return False
         refusal = self._refusal or MissingAuthenticationTokenException(NOT_AUTHORIZED)
         name = request.method.name
-        self._server.turned_away("" if name.isupper() else name, {}, refusal)
+        self._server.turned_away(
+            "" if name.isupper() else name, {}, refusal, stranger_at(self._address)
+        )
         self._fail(refusal)
         if refusal.http_status >= 500:
             self._refusal = None  # The next attempt is asked to sign again.

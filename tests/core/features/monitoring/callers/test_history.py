@@ -35,7 +35,7 @@ def test_a_tables_summary_has_no_row_of_a_table_whose_name_begins_alike():
         orjson.loads(orjson.dumps(history.to_json(kept.summary(5, 1, "Music"))))
     )
 
-    assert [counts(sent, kind) for kind in history.KINDS] == [{ANN: 3}, {ANN: 2}, {ANN: 1}]
+    assert [counts(sent, kind) for kind in history.COUNTS] == [{ANN: 3}, {ANN: 2}, {ANN: 1}]
 
 
 def test_a_clock_that_is_set_back_drops_the_later_minutes():
@@ -61,17 +61,17 @@ def test_many_callers_push_out_neither_the_busiest_nor_a_seldom_denied_one():
     assert counts(summary, "Denied") == {BOB: 1}
 
 
-def test_the_longest_names_stay_within_seven_mebibytes():
-    """The eighth is for the rows that have not reached the history yet."""
+def test_the_longest_names_stay_within_fifteen_mebibytes():
+    """The sixteenth is for the rows that have not reached the history yet."""
     kept = CallerHistory(0)
     for minute in range(18):
         for number in range(2 * history.ROWS):
-            row = Row(shortened("\N{GUITAR}" * 60 + str(number)), "t" * 255, "o" * 60)
-            kept.add(minute * 60, row, *[number + 1] * 3)
+            row = Row(shortened("\N{GUITAR}" * 60 + str(number)), "t" * 255, "o" * 60, "i" * 255)
+            kept.add(minute * 60, row, *[number + 1] * 4, {"e" * 60: number + 1})
 
     held = [it.counts for each in kept._minutes.values() for it in each.sketches.values()]
     entries = sum(sys.getsizeof(part) for each in held for entry in each.items() for part in entry)
-    assert entries + sum(map(sys.getsizeof, held)) < 7 * 2**20
+    assert entries + sum(map(sys.getsizeof, held)) < 15 * 2**20
 
 
 def test_a_long_name_keeps_both_ends():

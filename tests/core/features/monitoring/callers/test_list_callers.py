@@ -40,3 +40,16 @@ def test_without_any_gateway_the_answer_is_empty():
 def test_bad_members_are_refused(body):
     with pytest.raises(DynamoDBError):
         parse(body)
+
+
+def test_the_seldom_caller_that_consumes_most_comes_first_and_errors_have_names():
+    errors = {"AccessDeniedException": 2, "ValidationException": 5}
+    one = summary(10, shop=(1_000, 2, 860, 66.5, errors), report=(20, 0, 0, 2_560))
+
+    report, shop = parse({"Limit": 1}).answer([one], ())["Callers"]
+
+    assert (report["Principal"], report["UnitsPerSecond"]) == ("report", 256)
+    assert (shop["OtherErrors"], [*shop["ErrorCounts"]]) == (
+        5,
+        ["ValidationException", "AccessDeniedException"],
+    )

@@ -45,6 +45,7 @@ def test_what_it_writes_is_what_http_reads_and_the_reverse(gateway):
 def test_a_hit_is_not_encoded_again(gateway, read):
     connection = gateway.connect()
     connection.put(TABLE, b"k", a=1)
+    connection.send(request(*read))  # The units of a caller's first read are measured.
     first = connection.send(request(*read))
     (entry,) = [each for each in gateway.contents.entries._by_key.values() if each.encoded]
     assert entry.encoded == first
