@@ -612,14 +612,16 @@ groups:
           summary: One {{ $labels.operation }} in a hundred on table {{ $labels.namespace }}/{{ $labels.table }} takes over 250 ms.
           description: Usually a disk is slow, or a pod lacks CPU time.
       - alert: StatorGatewaysOverloaded
-        expr: sum by (namespace, stator_dev_pool) (rate(stator_gateway_shed_requests_total[5m])) > 0
+        expr: |-
+          sum by (namespace, stator_dev_pool) (rate(stator_gateway_shed_requests_total[5m])) > 0
+          or max by (namespace, stator_dev_pool) (stator_gateway_waiting_requests) > 100
         for: 10m
         labels:
           severity: warning
         annotations:
           runbook_url: docs/production/playbook.md#statorgatewaysoverloaded
-          summary: Gateways in namespace {{ $labels.namespace }} refuse requests that would wait too long.
-          description: A table gets more requests than they can take. Its clients get ThrottlingException.
+          summary: Gateways in namespace {{ $labels.namespace }} keep requests waiting.
+          description: A table gets more requests than they can take. Its clients wait for seconds, or get ThrottlingException.
       - alert: StatorScalingAtMaximum
         expr: max by (namespace, stator_dev_pool, table, index, direction) (stator_table_scaling_at_maximum) == 1
         for: 15m

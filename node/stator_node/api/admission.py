@@ -1,53 +1,51 @@
-"""Admission: under more load than it can serve, a gateway begins what it can and refuses the rest.
+"""Admission: under more load than it can serve, a gateway begins what it can, and the rest waits.
 
-Asked by HTTP and gRPC before a request's body or signature is looked at, so that a refusal costs
-little. Usually there is room and the request begins at once. While too many have begun in one
-iteration of the loop, or are under way, new ones wait by table and operation, and these queues take
-turns. So the loop goes on reading, and storage nodes get no more than they can take between two
-heartbeats. A queue that holds more than two seconds' work is overloaded, and is then kept short
-(`Overload`). A refusal takes a good part of a write's time, most of it in system calls. So each
-request that begins allows a few refusals, or clients that try again at once would leave no time to
-serve. A refusal that has to wait must cost no more than another. Otherwise less would begin, fewer
-refusals would be allowed, and they would never catch up.
+Asked by HTTP and gRPC before a request is parsed or its signature is looked at. Usually there is
+room and the request begins at once. While too many have begun in one iteration of the loop, or too
+many or too heavy ones are under way (`weights.py`), new ones wait by table and operation, and these
+queues take turns. So the loop goes on reading, a light client passes a flood, and storage nodes get
+no more than they can take between two heartbeats.
+
+A refusal takes a good part of a write's time, and its client is back at once. So none comes before
+its request has waited for `WAIT_TICKS`, which bounds their rate by the number of connections.
+Requests begin in their order. But a client that gives up shows that the wait is too long to be of
+use, so then the newest begin first, and fewer are under way.
 
 gRPC hands over one unary call in a few iterations, and HTTP may bring hundreds in each. So while
 gRPC has a backlog (`grpc/intake.py`), nothing begins but in proportion to the calls handed over.
-That gives gRPC about half of the time, and moves its backlog here, where it can be refused. A
+That gives gRPC about half of the time, and moves its backlog here, where tables take turns. A
 stream's batch needs several iterations to come and go, so beside one HTTP's turns are short.
 
-Invariants: a request that is refused was not begun; requests begin in their queue's order; no
-overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
-of a timer, so a pause of the process is one tick.
+Invariants: a request that is refused was not begun; none is refused for its wait while its queue
+has fewer than `WAITING_MIN`, however slow the machine; time counts in ticks of a timer, so a pause
+of the process is one tick.
 """
 
 from __future__ import annotations
 
 import asyncio
 import re
-from collections import deque
+from collections import OrderedDict
 from collections.abc import Callable
 from typing import Final, Literal
 
-from stator_core.engine.overload import Overload
 from stator_node import periodic
+from stator_node.api.arrivals import LARGE_BYTES, Arrivals
+from stator_node.api.weights import LIGHT, Load, Weight
 
+SPARE_BYTES_DEFAULT: Final = 384 * 1_048_576
 BEGUN_PER_TURN_MAX: Final = 512
 UNDER_WAY_MAX: Final = 1_024  # the queues have equal shares
 WAITING_MIN: Final = 1_024
-WAITING_MAX: Final = 8_192  # with those under way, somewhat fewer than there may be connections
-WAITING_BYTES_MAX: Final = 64 * 1_048_576
+WAITING_MAX: Final = 16_384  # more than HTTP has connections
 POLL_SECONDS: Final = 0.001  # while all who wait have their share under way
 TICK_SECONDS: Final = 0.1
 # With no answer for so long, what is under way waits for an election or a Region, and is no load.
 STALL_TICKS: Final = 4
-WAIT_TICKS: Final = 20  # A queue is overloaded if it holds more than it has begun in this time.
-SECOND_TICKS: Final = 10
-REFUSALS_PER_TICK_MIN: Final = 100
-REFUSALS_PER_BEGUN: Final = 5  # so they leave about half of the time
-REFUSALS_KEPT_PER_TICK: Final = 0.75  # of those allowed and not used, to outlast a short stall
-# More than HTTP has connections. A gRPC client can give up on its calls, and send ever more.
-REFUSALS_WAITING_MAX: Final = 16_384
-TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
+WAIT_TICKS: Final = 50
+LATE_TICKS: Final = 10
+HURRY_TICKS: Final = 10  # after a client has given up
+HURRIED_SHARE_DIVISOR: Final = 4
 
 # While gRPC has a backlog, a round of so many unary calls lets so many requests begin.
 ROUND_CALLS: Final = 12
@@ -57,147 +55,166 @@ OTHERS_PER_POLL: Final = 8  # if no round comes, so that a slow upload holds up 
 # For so long after a stream's batch of so many calls, an HTTP request takes so much of a turn.
 BATCH_SECONDS: Final = 0.05
 BATCH_CALLS_MIN: Final = 8
-HTTP_WEIGHT_BESIDE_BATCHES: Final = 12
+HTTP_COST_BESIDE_BATCHES: Final = 12
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
 
 Way = Literal["http", "stream", "unary"]
 Key = tuple[str, bytes, Way]  # of a queue, with the operation and the table
-UnderWay = set[object]  # who begins a request keeps it in here until it is answered
-Begin = Callable[[UnderWay], None]
-Refuse = Callable[[], None]
+
+
+class UnderWay:
+    """Begun requests. Who begins one keeps it in here until it is answered."""
+
+    def __init__(self, load: Load) -> None:
+        self.counted: set[object] = set()
+        self.weights: dict[object, Weight] = {}  # of those that are not light
+        self._load = load
+
+    def add(self, request: object, weight: Weight) -> None:
+        self.counted.add(request)
+        if weight is not LIGHT:
+            self.weights[request] = weight
+            self._load.add(weight)
+
+    def discard(self, request: object) -> None:
+        self.counted.discard(request)
+        if self.weights and (weight := self.weights.pop(request, None)) is not None:
+            self._load.remove(weight)
+
+    def note_stall(self) -> None:
+        """Count no request any more, nor a page that may come. What is in memory weighs on."""
+        self.counted.clear()
+        for request, weight in list(self.weights.items()):
+            if weight.answer_bytes and not weight.is_heavy:
+                self._load.remove(self.weights.pop(request))
+                if weight.held_bytes:
+                    self.weights[request] = held = Weight(weight.held_bytes)
+                    self._load.add(held)
+
+
+class Waiter:
+    """A request of `size` bytes that may not begin yet. One of its callbacks is called."""
+
+    def __init__(
+        self,
+        size: int,
+        weight: Weight,
+        begin: Callable[[UnderWay], None],
+        refuse: Callable[[], None],
+    ) -> None:
+        self.size = size
+        self.weight = weight
+        self.begin = begin
+        self.refuse = refuse
+        self.tick = 0  # of its arrival
+        self.queue: Queue | None = None  # in which it stands
 
 
 class Queue:
     """The requests of one operation that name one table, and come in one way."""
 
-    def __init__(self, way: Way) -> None:
+    def __init__(self, way: Way, load: Load) -> None:
         self.way = way
         self.is_unary = way == "unary"
-        self.waiting: deque[tuple[Begin, Refuse, int]] = deque()  # with the bytes of the body
-        self.under_way: UnderWay = set()
-        self.waiting_max = WAITING_MAX
-        self.rate: float | None = None  # at which it began requests while some always waited
-        self.overload: Overload | None = None
-        self.begun = self.refused = self.ticks = 0  # since `count_anew`
+        self.waiting: OrderedDict[Waiter, None] = OrderedDict()
+        self.waiting_bytes = 0
+        self.under_way = UnderWay(load)
+        self.turn = 0  # in which it last began a request
         self.stalled_ticks = 0  # since it began one
-        self._since = asyncio.get_running_loop().time()
+        self.hurried_ticks = 0  # that are left
+        self._load = load
+
+    def oldest(self) -> Waiter:
+        return next(iter(self.waiting))
+
+    def next(self) -> Waiter:
+        return next(reversed(self.waiting)) if self.hurried_ticks else self.oldest()
 
     def may_begin(self, share: int) -> bool:
-        most = share if self.overload is None else min(share, self.overload.under_way_max)
-        return bool(self.waiting) and len(self.under_way) < most
-
-    def tick(self) -> None:
-        self.ticks += 1
-        if self.ticks < (WAIT_TICKS if self.overload is None else SECOND_TICKS):
-            return
-        seconds = asyncio.get_running_loop().time() - self._since  # A busy loop's ticks are late.
-        if self.overload is None:
-            self.waiting_max, self.rate = max(WAITING_MIN, self.begun), self.begun / seconds
-        else:
-            counts = round(self.begun / seconds), round(self.refused / seconds)
-            self.limit(self.overload.after_second(*counts))
-        self.count_anew()
-
-    def limit(self, overload: Overload | None) -> None:
-        self.overload, self.rate = overload, None
-        self.waiting_max = WAITING_MAX if overload is None else overload.waiting_max
-        self.count_anew()
-
-    def count_anew(self) -> None:
-        self.begun = self.refused = self.ticks = 0
-        self._since = asyncio.get_running_loop().time()
+        most = max(1, share // HURRIED_SHARE_DIVISOR) if self.hurried_ticks else share
+        if not self.waiting or len(self.under_way.counted) >= most:
+            return False
+        return self._load.has_room(self.next().weight, not self.under_way.weights)
 
 
 class Admission:
-    """Decides when a gateway's requests begin, whether they come by HTTP or by gRPC."""
+    """Decides when a gateway's requests begin, whether they come by HTTP or by gRPC.
 
-    def __init__(self) -> None:
+    `spare_bytes` is the memory for all requests and answers.
+    """
+
+    def __init__(self, spare_bytes: int = SPARE_BYTES_DEFAULT) -> None:
         self.waiting = 0
-        self.shed = 0
-        self.is_refusing = False  # since the last turn, so `full_queue` is worth asking
-        self._waiting_bytes = 0
-        self._under_way: UnderWay = set()  # begun without waiting
+        self.shed = 0  # refused, or left by their clients
+        self.late = 0  # begun after `LATE_TICKS`
+        self.load = Load(spare_bytes // 4)
+        self.arrivals = Arrivals(spare_bytes // 8)
+        self._waiting_bytes = 0  # of those that are not large
+        self._waiting_bytes_max = spare_bytes // 4
+        self._under_way = UnderWay(self.load)  # begun without waiting
         self._begun = 0
         self._queues: dict[Key, Queue] = {}
-        self._timer: asyncio.TimerHandle | None = None  # None: there are no queues
+        self._turns = 0
+        self._turned_away = Queue("http", self.load)  # of all ways; they wait to be refused
+        self._timer: asyncio.TimerHandle | None = None  # None: requests may begin at once
+        self._ticks = 0
         self._stalled_ticks = 0  # since one of `_under_way` was answered
-        self._refusals: deque[Refuse] = deque()  # that are not allowed yet
-        self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
-        self._begun_in_tick = 0
-        self._taken_back = 0  # of `_refusals`
         self._poll: asyncio.TimerHandle | None = None  # of the next turn, unless that comes at once
         self._backlog_calls = 0  # handed over since gRPC last had no backlog
         self._allowed = {True: 0, False: 0}  # to begin in this round, by `Queue.is_unary`
-        self._http_weight = 1
+        self._http_cost = 1
 
-    def room(self, way: Way = "http") -> UnderWay | None:
+    def room(self, way: Way = "http", weight: Weight = LIGHT) -> UnderWay | None:
         """Return where to keep a request that begins now, or None if it must go to `enqueue`."""
         begun = self._begun
-        if begun >= BEGUN_PER_TURN_MAX or len(self._under_way) >= UNDER_WAY_MAX:
+        if begun >= BEGUN_PER_TURN_MAX or len(self._under_way.counted) >= UNDER_WAY_MAX:
             return None
-        if self._timer or self._backlog_calls:
+        if self._timer or self._backlog_calls or not self.load.has_room(weight):
             return None
-        self._begun = begun + self._weight(way)
+        self._begun = begun + self._cost(way)
         if begun <= BEGUN_PER_TURN_MAX // 2 < self._begun:  # Most turns have fewer requests.
             asyncio.get_running_loop().call_soon(self._count_anew)
         return self._under_way
 
-    def enqueue(
-        self,
-        operation: str,
-        body: bytes | bytearray,
-        begin: Begin,
-        refuse: Refuse,
-        way: Way = "http",
-    ) -> None:
-        """Have one of the two called: `begin` later, or `refuse`, maybe at once."""
-        self.enqueue_by(_queue_key(operation, body, way), len(body), begin, refuse)
-
-    def enqueue_by(self, key: Key, size: int, begin: Begin, refuse: Refuse) -> None:
-        """The same for a request of `size` bytes that is no JSON."""
+    def enqueue(self, key: Key, waiter: Waiter) -> None:
+        """Have a request begun or refused later, unless it is withdrawn."""
         if self._timer is None:
             loop = asyncio.get_running_loop()
-            self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
-            self._stalled_ticks = self._begun_in_tick = 0
-            self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
+            self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way.counted))
+            self._stalled_ticks = 0
             loop.call_soon(self._turn)
         queue = self._queues.get(key)
         if queue is None:
-            queue = self._queues[key] = Queue(key[2])
-        own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
-        is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
-        if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
-            if queue.rate is not None:
-                self._overload(queue, queue.rate)
-            self.is_refusing = True
-            self.turn_away(queue, refuse)
-            return
-        if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
-            self._begin(queue)
-        queue.waiting.append((begin, refuse, size))
-        self.waiting += 1
-        self._waiting_bytes += size
+            queue = self._queues[key] = Queue(key[2], self.load)
+        if self._is_full(queue, waiter):
+            waiter.size, waiter.begin, queue = 0, _never, self._turned_away  # Its body goes now.
+            if len(queue.waiting) >= WAITING_MAX:
+                self._refuse(queue.oldest())
+        waiter.tick, waiter.queue = self._ticks, queue
+        queue.waiting[waiter] = None
+        self._count(queue, waiter, 1)
+        if len(queue.waiting) == 1:  # A light client does not wait for the next poll.
+            self._turn_soon()
 
-    def full_queue(self, operation: str, body: bytes) -> Queue | None:
-        """Return the request's queue if that is sure to refuse it. None: it needs `enqueue`."""
-        queue = self._queues.get(_queue_key(operation, body, "http"))
-        if queue is None or len(queue.waiting) < queue.waiting_max or queue.rate is not None:
-            return None
-        return queue
+    def withdraw(self, waiter: Waiter) -> None:
+        """Note that a client has given up. Nothing happens if its request waits no more."""
+        if (queue := waiter.queue) is not None:
+            if self.has_waited(waiter):
+                queue.hurried_ticks = HURRY_TICKS
+                self.shed += 1
+            self._take(waiter)
 
-    def turn_away(self, queue: Queue, refuse: Refuse) -> None:
-        """Have `refuse` called: at once, or when the next refusal is allowed."""
-        self.shed += 1
-        queue.refused += 1
-        if self._refusals_allowed >= 1:  # Then no earlier one waits.
-            self._refusals_allowed -= 1
-            refuse()
-        else:
-            self._refusals.append(refuse)
-            if len(self._refusals) > REFUSALS_WAITING_MAX:
-                self._refusals.popleft()()
+    def has_waited(self, waiter: Waiter) -> bool:
+        """Return whether it has been here for a whole tick."""
+        return self._ticks - waiter.tick > 1
+
+    def refuse_oldest(self, way: Way) -> None:
+        """Refuse the oldest request of the longest queue of this way now, if any waits."""
+        queues = [queue for queue in self._queues.values() if queue.way == way and queue.waiting]
+        if queues:
+            self._refuse(max(queues, key=lambda queue: len(queue.waiting)).oldest())
 
     def note_backlog(self) -> None:
         """Note that gRPC has handed over a unary call right after another."""
@@ -215,15 +232,15 @@ class Admission:
 
     def note_batch(self, calls: int) -> None:
         """Note that a stream has brought so many calls in one message."""
-        if calls >= BATCH_CALLS_MIN and self._http_weight == 1:
-            self._http_weight = HTTP_WEIGHT_BESIDE_BATCHES
+        if calls >= BATCH_CALLS_MIN and self._http_cost == 1:
+            self._http_cost = HTTP_COST_BESIDE_BATCHES
             asyncio.get_running_loop().call_later(BATCH_SECONDS, self._forget_batch)
 
     def _forget_batch(self) -> None:
-        self._http_weight = 1
+        self._http_cost = 1
 
-    def _weight(self, way: Way) -> int:
-        return self._http_weight if way == "http" else 1
+    def _cost(self, way: Way) -> int:
+        return self._http_cost if way == "http" else 1
 
     def _polled(self) -> None:
         self._allowed[False] = max(self._allowed[False], OTHERS_PER_POLL)
@@ -238,99 +255,106 @@ class Admission:
     def _is_allowed(self, queue: Queue) -> bool:
         return not self._backlog_calls or self._allowed[queue.is_unary] > 0
 
-    def _overload(self, queue: Queue, rate: float) -> None:
-        """Shorten an overloaded queue.
-
-        Those who have waited longest are refused, because they are the likeliest to have given up.
-        """
-        queue.limit(Overload.at(rate))
-        while len(queue.waiting) > queue.waiting_max:
-            self._refusals.append(self._take(queue)[1])
-            self.shed += 1
-            self._taken_back += 1
-        self._refuse_some()
-
-    def _refuse_some(self) -> None:
-        while self._refusals and self._refusals_allowed >= 1:
-            self._refusals_allowed -= 1
-            self._refusals.popleft()()
+    def _is_full(self, queue: Queue, waiter: Waiter) -> bool:
+        """Return whether all queues together are full, and this one has its share."""
+        queues = len(self._queues)
+        if self.waiting - len(self._turned_away.waiting) >= WAITING_MAX:
+            return len(queue.waiting) * queues >= WAITING_MAX
+        if waiter.size <= LARGE_BYTES and self._waiting_bytes >= self._waiting_bytes_max:
+            return queue.waiting_bytes * queues >= self._waiting_bytes_max
+        return False
 
     def _count_anew(self) -> None:
         self._begun = 0
 
     @periodic.timer
     def _turn(self) -> None:
-        """Begin a turn's requests, one of each queue after the other."""
-        self.is_refusing, self._poll = False, None
+        """Begin a turn's requests, one of each queue in the order of their last turns."""
+        self._poll = None
         loop, queues = asyncio.get_running_loop(), self._queues
         share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
-        ready, begun = list(queues.values()), 0
-        while begun < BEGUN_PER_TURN_MAX and (
-            ready := [each for each in ready if each.may_begin(share) and self._is_allowed(each)]
-        ):
-            for queue in ready:
-                begun += self._weight(queue.way)
-                self._begin(queue)
-        under_way = len(self._under_way)
+        ready, begun = sorted(queues.values(), key=lambda queue: queue.turn), 0
+        while ready and begun < BEGUN_PER_TURN_MAX:
+            asked, ready = ready, []
+            for queue in asked:
+                if queue.may_begin(share) and self._is_allowed(queue):
+                    begun += self._cost(queue.way)
+                    self._begin(queue)
+                    ready.append(queue)
+        under_way = len(self._under_way.counted)
         for key, queue in tuple(queues.items()):
-            under_way += len(queue.under_way)
-            if not queue.waiting and queue.overload is None:
-                queue.limit(None)
-                if not queue.under_way:
-                    del queues[key]
-        is_overloaded = any(each.overload for each in queues.values())
-        if ready:
+            under_way += len(queue.under_way.counted)
+            if not queue.waiting and not queue.under_way.counted and not queue.under_way.weights:
+                del queues[key]
+        if begun >= BEGUN_PER_TURN_MAX:
             loop.call_soon(self._turn)
-        elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2 or is_overloaded:
+        elif self.waiting or under_way > UNDER_WAY_MAX // 2:
             self._poll = loop.call_later(POLL_SECONDS, self._polled)
         else:
             assert self._timer is not None
             self._timer.cancel()
             self._timer = None
-            queues.clear()
 
-    def _take(self, queue: Queue) -> tuple[Begin, Refuse]:
-        begin, refuse, size = queue.waiting.popleft()
-        self.waiting -= 1
-        self._waiting_bytes -= size
-        return begin, refuse
+    def _count(self, queue: Queue, waiter: Waiter, sign: int) -> None:
+        self.waiting += sign
+        if waiter.size > LARGE_BYTES:
+            self.arrivals.add(sign * waiter.size)
+        else:
+            queue.waiting_bytes += sign * waiter.size
+            self._waiting_bytes += sign * waiter.size
+
+    def _take(self, waiter: Waiter) -> None:
+        queue, waiter.queue = waiter.queue, None
+        assert queue is not None
+        del queue.waiting[waiter]
+        self._count(queue, waiter, -1)
 
     def _begin(self, queue: Queue) -> None:
-        begin, _ = self._take(queue)
-        self._begun_in_tick += 1
+        waiter = queue.next()
+        self._take(waiter)
         if self._backlog_calls:
             self._allowed[queue.is_unary] -= 1
-        queue.begun += 1
-        queue.stalled_ticks = 0
-        begin(queue.under_way)
-        self._refusals_allowed += REFUSALS_PER_BEGUN
-        self._refuse_some()
+        if self._ticks - waiter.tick > LATE_TICKS:
+            self.late += 1
+        self._turns += 1
+        queue.turn, queue.stalled_ticks = self._turns, 0
+        waiter.begin(queue.under_way)
+
+    def _refuse(self, waiter: Waiter) -> None:
+        self._take(waiter)
+        self.shed += 1
+        waiter.refuse()
+
+    def _refuse_overdue(self, queue: Queue, kept: int) -> None:
+        while len(queue.waiting) > kept and self._ticks - queue.oldest().tick > WAIT_TICKS:
+            self._refuse(queue.oldest())
 
     def _tick(self, were_under_way: int) -> None:
-        """Notice stalls, and renew the allowance of refusals.
+        """Notice stalls, and refuse what has waited for too long.
 
         A queue counts as stalled only if the requests that began without waiting do not move, since
         its own may stand behind those.
         """
-        has_moved = len(self._under_way) < were_under_way
+        self._ticks += 1
+        has_moved = len(self._under_way.counted) < were_under_way
         self._stalled_ticks = 0 if has_moved else self._stalled_ticks + 1
         if self._stalled_ticks == STALL_TICKS:
-            self._under_way.clear()
+            self._under_way.note_stall()
         loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
-        for queue in self._queues.values():
+        self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way.counted))
+        for queue in tuple(self._queues.values()):
             queue.stalled_ticks = 0 if has_moved else queue.stalled_ticks + 1
             if queue.stalled_ticks == STALL_TICKS:
-                queue.under_way.clear()
-            queue.tick()
-        earned, self._begun_in_tick = self._begun_in_tick * REFUSALS_PER_BEGUN, 0
-        taken_back = min(self._taken_back, TAKEN_BACK_PER_TICK)
-        self._taken_back -= taken_back
-        self._refusals_allowed *= REFUSALS_KEPT_PER_TICK
-        self._refusals_allowed += max(0, REFUSALS_PER_TICK_MIN - earned) + taken_back
-        self._refuse_some()
+                queue.under_way.note_stall()
+            queue.hurried_ticks = max(0, queue.hurried_ticks - 1)
+            self._refuse_overdue(queue, WAITING_MIN)
+        self._refuse_overdue(self._turned_away, 0)
 
 
-def _queue_key(operation: str, body: bytes | bytearray, way: Way) -> Key:
+def queue_key(operation: str, body: bytes | bytearray, way: Way) -> Key:
     named = _TABLE.search(body)
     return operation, bytes(named[1]) if named else b"", way
+
+
+def _never(_: UnderWay) -> None:
+    raise AssertionError("a request that was turned away has begun")

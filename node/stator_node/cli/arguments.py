@@ -254,6 +254,7 @@ def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -
 
 def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_client_servers(parser)
+    options.add_memory(parser, "let requests and answers wait, so as to stay within")
     options.add_cluster_id(parser)
     options.add_seeds(parser, required=True)
     group(parser, topics.CLUSTER).add_argument(

@@ -199,12 +199,14 @@ def add_account(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_memory(parser: argparse.ArgumentParser) -> None:
+def add_memory(
+    parser: argparse.ArgumentParser, purpose: str = "size the cache and write buffers for"
+) -> None:
     group(parser, topics.DATA).add_argument(
         "--memory",
         type=lambda text: size_of(text, PROCESS_BYTES),
         metavar="SIZE",
-        help="size the cache and write buffers for this much memory, such as 512Mi or 4Gi (the "
+        help=f"{purpose} this much memory, such as 512Mi or 4Gi (the "
         f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
     )
 

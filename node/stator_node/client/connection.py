@@ -156,7 +156,10 @@ class Connection:
             if calls is None:
                 return
             if calls:
-                yield messages.write_batch(calls, identity.key, now, wall_now)
+                batch = messages.write_batch(calls, identity.key, now, wall_now)
+                if len(batch) > messages.UNANNOUNCED_BYTES_MAX:
+                    yield messages.write_batch([], identity.key, now, wall_now, len(batch))
+                yield batch
 
     def _tick(self) -> None:
         while True:

@@ -14,10 +14,15 @@ from stator_node.client.credentials import Credentials, Identity
 
 METHOD: Final = "/stator.v1.CallStream/Exchange"
 ATTEMPT_SECONDS_MAX: Final = 60.0  # No gateway waits longer.
+UNANNOUNCED_BYTES_MAX: Final = 256 * 1024
 
 
 def write_batch(
-    calls: list[tuple[int, Call]], key: Credentials | None, now: float, wall_now: float
+    calls: list[tuple[int, Call]],
+    key: Credentials | None,
+    now: float,
+    wall_now: float,
+    next_bytes: int = 0,
 ) -> bytes:
     batch = stream_pb2.CallBatch()
     for call_id, call in calls:
@@ -37,7 +42,9 @@ def write_batch(
         signature = signing.signature_of(
             key.secret_access_key, METHOD, date, key.access_key_id, key.session_token or "", data
         )
-    signed = stream_pb2.SignedBatch(batch=data, date=date, signature=signature)
+    signed = stream_pb2.SignedBatch(
+        batch=data, date=date, signature=signature, next_bytes=next_bytes
+    )
     message: bytes = signed.SerializeToString()
     return message
 

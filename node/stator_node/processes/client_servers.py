@@ -15,14 +15,17 @@ from typing import TYPE_CHECKING
 from stator_node import machine, periodic
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.admission import Admission
+from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.api.http import clock_endpoint
 from stator_node.api.http.connection_server import Sockets
 from stator_node.api.http.cors import ANY, THIS_MACHINE, Cors
+from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.api.http.server import HttpServer
 from stator_node.api.server_certificate import CertificateRefused, ServerCertificate
 from stator_node.api.sigv4 import SignatureVerifier
+from stator_node.engine.storage.memory_budget import MIB, PROCESS_BYTES, allowance
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
@@ -36,6 +39,7 @@ if TYPE_CHECKING:
     from stator_node.api.grpc.services import GrpcServices
 
 DRAIN_SECONDS = 10.0
+SPARE_BYTES_MIN = 128 * MIB  # The largest request needs about as much.
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,26 +76,29 @@ class ClientServers:
         """
         with cannot_start(CertificateRefused):
             certificate = None if settings.https is None else ServerCertificate(settings.https)
-        account, region = settings.account, settings.region
-        verifier = SignatureVerifier(access_keys, clock, account=account)
+        verifier = SignatureVerifier(access_keys, clock, account=settings.account)
         tracing = Tracing(settings.telemetry)
         executor = tracing.before(executor)
         is_open = access_keys.accepts_any or clock_endpoint.PATH in (extra_endpoints or ())
         cors = _cors(settings, is_open)
+        spare_bytes = _spare_bytes(settings)
+        admission = Admission(spare_bytes)
+        grpc_limits = GrpcLimits(held_bytes_max=spare_bytes // 2)
         make_http = partial(
             HttpServer,
             executor,
             verifier,
             clock,
-            region=region,
+            region=settings.region,
             extra_endpoints=extra_endpoints,
             cors=cors,
             deduplicate_retries=settings.deduplicate_retries,
             sample=tracing.sample,
             turned_away=turned_away,
+            limits=HttpLimits(held_bytes_max=spare_bytes // 4),
+            admission=admission,
         )
-        admission = Admission()
-        http = make_http(admission=admission)
+        http = make_http()
 
         def make_services(address: str) -> GrpcServices:
             from stator_node.api.grpc.callers import Callers
@@ -100,8 +107,8 @@ class ClientServers:
             callers = Callers(
                 access_keys,
                 clock,
-                account=account,
-                region=region,
+                account=settings.account,
+                region=settings.region,
                 address=address,
                 is_tls=certificate is not None,
                 bearers=None if directory is None else Bearers(directory, clock),
@@ -111,6 +118,7 @@ class ClientServers:
                 executor,
                 callers,
                 table_clock or clock,
+                limits=grpc_limits,
                 deduplicate_retries=settings.deduplicate_retries,
                 sample=tracing.sample,
                 turned_away=turned_away,
@@ -118,13 +126,12 @@ class ClientServers:
             )
 
         grpc = machine.part(GrpcServer)(
-            make_services, credentials=certificate and certificate.credentials
+            make_services, grpc_limits, credentials=certificate and certificate.credentials
         )
         grpc_port = await _listen(settings, http, grpc, certificate, earlier)
         renewal = None if certificate is None else periodic.start(certificate.run)
-        accepts_any = access_keys.accepts_any
         servers = make_http, http, grpc, grpc_port
-        return cls(settings, *servers, accepts_any, tracing, certificate, renewal)
+        return cls(settings, *servers, access_keys.accepts_any, tracing, certificate, renewal)
 
     @property
     def own_url(self) -> str:
@@ -172,6 +179,12 @@ async def _listen(
     except CannotStart:
         await http.stop(0.0)
         raise
+
+
+def _spare_bytes(settings: LocalSettings | GatewaySettings) -> int:
+    """Return the memory for requests and answers. `stator local` has its data in the rest."""
+    spare = allowance(settings.memory) - PROCESS_BYTES
+    return max(SPARE_BYTES_MIN, spare * 3 // 8 if isinstance(settings, LocalSettings) else spare)
 
 
 def _cors(settings: LocalSettings | GatewaySettings, is_open: bool) -> Cors:

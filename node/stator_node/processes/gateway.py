@@ -16,7 +16,7 @@ from functools import partial
 from stator_core.exposition import Family, one
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
-from stator_node import machine, periodic
+from stator_node import freed_memory, machine, periodic
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.catalog_copy import KnownTables
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
@@ -55,6 +55,7 @@ TIME_SECONDS_MAX = 1.0
 
 def run(settings: GatewaySettings) -> int:
     """Serve until told to stop. Returns the exit code."""
+    freed_memory.keep_at_most(freed_memory.OF_A_GATEWAY)
     return process.run(_serve(settings), settings.telemetry.log_level)
 
 

@@ -80,6 +80,9 @@ class RequestQueue(Protocol):
     def waiting(self) -> int: ...
     @property
     def shed(self) -> int: ...
+    @property
+    def late(self) -> int:
+        """How many requests were begun after waiting for over a second."""
 
 
 class FurtherPorts(Protocol):

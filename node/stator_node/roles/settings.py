@@ -55,7 +55,7 @@ class ServerSettings:
     refuses_mistakes: ClassVar[bool] = False
 
     host: str
-    memory: int | None = None  # bytes, where items are held; None: by the container's limit
+    memory: int | None = None  # bytes; None: by the container's limit
     tls: TlsFiles | None = None
     link_compression: bool = True
     enforce_capacity: bool = False

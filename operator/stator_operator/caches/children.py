@@ -13,7 +13,7 @@ from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
 from stator_operator.caches.object import Cache
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.objects.gateway_deployment import serving_deployment
+from stator_operator.objects.gateway_deployment import memory_flags, serving_deployment
 from stator_operator.objects.network_policies import ingress_policy, metrics_rule, tcp_port
 from stator_operator.objects.pod_disruption_budgets import gateway_budget
 from stator_operator.objects.services import clients_service
@@ -36,14 +36,15 @@ def cache_deployment(cache: Cache, pool: Pool) -> Object:
         "cache-query-ttl-seconds": spec.query_ttl_millis / 1_000,
         "cache-staleness": "fresh" if cache.is_fresh else "dax",
     }
+    resources = cache.resources or pool.gateway_resources
     as_gateways = replace(
         pool,
         gateways=spec.nodes,
         gateway_tls_secret=cache.tls_secret,
-        gateway_resources=_with_memory(cache.resources or pool.gateway_resources, cache),
+        gateway_resources=_with_memory(resources, cache),
         shutdown_delay_seconds=SHUTDOWN_DELAY_SECONDS,  # A cache has no load balancer.
     )
-    arguments = [f"--{name}={value}" for name, value in flags.items()]
+    arguments = [f"--{name}={value}" for name, value in flags.items()] + memory_flags(resources)
     own = _metadata(cache, cache.service)
     return serving_deployment(as_gateways, own, cache.selector, arguments, _ports(cache))
 

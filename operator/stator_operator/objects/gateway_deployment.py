@@ -20,8 +20,9 @@ from stator_operator.objects.pod import (
 )
 from stator_operator.objects.pod_features import with_pool_key, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
-from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
+from stator_operator.objects.stateful_set import FRAMES_PORT, MEMORY_BYTES_MIN, seeds
 from stator_operator.resources.pool_schema.placement import PREFERRED, ZONE_KEY_DEFAULT
+from stator_operator.resources.quantity import amount, bytes_text
 from stator_operator.resources.storage_pool import Audit, Pool, audit_sink
 
 HTTP_PORT = 8_000
@@ -35,13 +36,21 @@ ACCESS_KEYS_PATH = "/etc/stator/access-keys"
 def gateway_deployment(pool: Pool) -> Object:
     """Return the Deployment of the gateways."""
     own = pool.metadata(naming.gateway_name(pool.name), naming.GATEWAY)
-    flags, ports = [], {"http": HTTP_PORT, "grpc": GRPC_PORT}
+    flags, ports = memory_flags(pool.gateway_resources), {"http": HTTP_PORT, "grpc": GRPC_PORT}
     if pool.region is not None:
         flags.append(f"--region-port={REGION_PORT}")
         ports["region"] = REGION_PORT
     made = serving_deployment(pool, own, naming.selector(pool.name, naming.GATEWAY), flags, ports)
     _prefer_own_zones(pool, made["spec"]["template"]["spec"])
     return made
+
+
+def memory_flags(resources: Object) -> list[str]:
+    """Return the flag that keeps a gateway within the memory that it requests, if it does."""
+    requested = resources.get("requests", {}).get("memory")
+    if requested is None:
+        return []
+    return [f"--memory={bytes_text(max(int(amount(requested)), MEMORY_BYTES_MIN))}"]
 
 
 def _prefer_own_zones(pool: Pool, spec: Object) -> None:

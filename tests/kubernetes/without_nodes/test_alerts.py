@@ -276,8 +276,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         latencies("GetItem", 995) | latencies("Scan", 0),
     ),
     "StatorGatewaysOverloaded": (
-        of_table("gateway_shed_requests_total", "0+5x60"),
-        of_table("gateway_shed_requests_total", "0x55 900x5"),
+        of_table("gateway_shed_requests_total", "0+5x30 150x30")
+        | of_table("gateway_waiting_requests", "0x30 900x30"),
+        of_table("gateway_shed_requests_total", "0x55 900x5")
+        | of_table("gateway_waiting_requests", "20x55 900x5"),
     ),
     "StatorScalingAtMaximum": (
         of_table("table_scaling_at_maximum", "1x60", direction="read"),

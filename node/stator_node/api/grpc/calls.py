@@ -19,7 +19,6 @@ from typing import Any, Final
 
 import grpc
 import grpc.aio
-import orjson
 
 from stator_core.errors import (
     DynamoDBError,
@@ -30,10 +29,9 @@ from stator_core.errors import (
     ThrottlingException,
     UnknownOperationException,
 )
-from stator_node.api.admission import Admission, Key, UnderWay
+from stator_node.api.admission import Admission, Key, UnderWay, Waiter
+from stator_node.api.arrivals import Claim
 from stator_node.api.grpc import errors as grpc_errors
-from stator_node.api.grpc import stream_lanes
-from stator_node.api.grpc.answer_room import AnswerRoom, Reservation
 from stator_node.api.grpc.callers import Callers, Metadata
 from stator_node.api.grpc.contract import OPERATIONS, Operation
 from stator_node.api.grpc.held_bytes import GAVE_WAY, OWN_BYTES, Connection, HeldBytes
@@ -45,6 +43,7 @@ from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.json_body import TOO_MANY_WAIT
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
+from stator_node.api.weights import LIGHT, weigh_message
 from stator_node.interfaces import (
     Caller,
     Executor,
@@ -57,6 +56,11 @@ from stator_node.pending import Pending, wait_until_set
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS
 
 REQUEST_ID: Final = "x-amzn-requestid"  # trailing metadata of a call that is logged or audited
+
+# Only these can have requests of many megabytes.
+MANY_ITEMS: Final = frozenset(
+    {"BatchExecuteStatement", "BatchWriteItem", "ExecuteTransaction", "TransactWriteItems"}
+)
 
 STOPPING: Final = "This server is stopping; nothing was done"
 TOO_LATE: Final = "The deadline had passed before the request was begun"
@@ -85,9 +89,14 @@ class Call:
         self.receipt = Receipt()
         self.request = b""
         self.held_bytes = 0
-        self.under_way: UnderWay = set()  # where admission counts it, once it has begun
-        self.reservation: Reservation | None = None
+        self.claim: Claim | None = None  # of room for its request, until admission has that
+        self.weight = LIGHT
+        self.under_way: UnderWay | None = None  # where admission counts it, once it has begun
         self.queued_seconds = 0.0
+
+    def begin(self, under_way: UnderWay) -> None:
+        self.under_way = under_way
+        under_way.add(self, self.weight)
 
 
 class GrpcCalls:
@@ -117,7 +126,6 @@ class GrpcCalls:
         self._idle = asyncio.Event()
         self._idle.set()
         self.held = HeldBytes(self._limits)
-        self._answer_room = AnswerRoom(self._limits)
         self._intake = Intake(self.admission)
         self._messages = {name: UnaryMessages(it, self._limits) for name, it in OPERATIONS.items()}
         self.handlers = {each.method: self._handler(each) for each in OPERATIONS.values()}
@@ -157,9 +165,9 @@ class GrpcCalls:
                 context.set_trailing_metadata(_id_metadata(call.receipt))
             return answer
         finally:
-            if call.reservation is not None:
-                self._answer_room.release(call.reservation)
-            call.under_way.discard(call)
+            self._release_room(call)
+            if call.under_way is not None:
+                call.under_way.discard(call)
             self.requests_under_way -= 1
             if self.requests_under_way == 0:
                 self._idle.set()
@@ -168,10 +176,12 @@ class GrpcCalls:
     async def _receive(self, call: Call) -> None:
         number, task = self._intake.note_call(), asyncio.current_task()
         assert task is not None
+        if call.operation.name in MANY_ITEMS:
+            await self._claim_room(call)
         async with call.connection.receiving:
             await self.held.wait_for_room(call.connection)
             seconds = self._limits.stalled_seconds_max
-            timer = asyncio.get_running_loop().call_later(seconds, self.held.note_stalled, task)
+            timer = asyncio.get_running_loop().call_later(seconds, self._note_stalled, call, task)
             try:
                 request = await call.context.read()
             except asyncio.CancelledError as cancelled:
@@ -189,19 +199,41 @@ class GrpcCalls:
         call.request = request
         self._hold(call, len(request))
 
+    async def _claim_room(self, call: Call) -> None:
+        """Wait for room for the largest request, since gRPC does not tell this one's size."""
+        has_room = asyncio.Event()
+        call.claim = self.admission.arrivals.claim(self._limits.request_bytes_max, has_room.set)
+        if call.claim.granted_at is None:
+            await has_room.wait()
+
+    def _note_stalled(self, call: Call, task: asyncio.Task[Any]) -> None:
+        self._release_room(call)  # Stalled requests have a bound of their own.
+        self.held.note_stalled(task)
+
+    def _release_room(self, call: Call) -> None:
+        if call.claim is not None:
+            self.admission.arrivals.release(call.claim)
+            call.claim = None
+
     async def _admit(self, call: Call) -> None:
         """Return when the call may begin. Raises ThrottlingException."""
-        if (under_way := self.admission.room("unary")) is not None:
-            call.under_way = under_way
-            under_way.add(call)
+        name, admission = call.operation.name, self.admission
+        call.weight = weigh_message(name, call.request)
+        if (under_way := admission.room("unary", call.weight)) is not None:
+            self._release_room(call)
+            call.begin(under_way)
             return
         since = SLOW_REQUESTS.now()
         decided: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        key: Key = call.operation.name, table_in(call.request), "unary"
+        key: Key = name, table_in(call.request), "unary"
         begin, refuse = partial(_admitted, call, decided), partial(_decide, decided, False)
-        self.admission.enqueue_by(key, len(call.request), begin, refuse)
-        if not await decided:
-            raise ThrottlingException(TOO_MANY_WAIT)
+        admission.enqueue(key, waiter := Waiter(len(call.request), call.weight, begin, refuse))
+        self._release_room(call)
+        try:
+            if not await decided:
+                raise ThrottlingException(TOO_MANY_WAIT)
+        finally:
+            admission.withdraw(waiter)  # if its client has cancelled it
         call.queued_seconds = SLOW_REQUESTS.now() - since
 
     async def _answer(self, call: Call) -> bytes:
@@ -217,9 +249,6 @@ class GrpcCalls:
             address = self._callers.origin_of(call.connection.peer, {}).address
             self._turned_away(name, {}, error, stranger_at(address))
             raise
-        if size := _bytes_to_reserve(name, body):
-            call.reservation = self._answer_room.reserve(table_in(call.request), size)
-            await call.reservation.granted
         if call.context.time_remaining() == 0:
             raise DeadlinePassed(TOO_LATE)
         if self.is_stopping:
@@ -231,7 +260,7 @@ class GrpcCalls:
             result = self._executor.execute(name, body, caller)
             if isinstance(result, Pending):
                 waiting_since = SLOW_REQUESTS.now()
-                result = await self._wait_for(result, call.under_way)
+                result = await self._wait_for(result, call)
             return await self._serialize(call, result)
         finally:  # A call that its client has cancelled is logged too.
             begun = name, body, call.queued_seconds, began, waiting_since
@@ -252,7 +281,7 @@ class GrpcCalls:
             raise UnknownOperationException(f"{operation.name} is not served here")
         return caller
 
-    async def _wait_for(self, pending: Pending[bytes], under_way: UnderWay) -> bytes:
+    async def _wait_for(self, pending: Pending[bytes], call: Call) -> bytes:
         """gRPC itself cancels the call at its client's deadline."""
         loop = asyncio.get_running_loop()
         ended: asyncio.Future[bool] = loop.create_future()
@@ -263,9 +292,9 @@ class GrpcCalls:
                 raise DeadlinePassed(NO_ANSWER)
         finally:
             timer.cancel()
-            if not pending.done:  # Nobody waits for it any more, but it is still a load.
-                under_way.add(pending)
-                pending.listen(under_way.discard)
+            if not pending.done and call.under_way is not None:  # It is still a load.
+                call.under_way.add(pending, call.weight)
+                pending.listen(call.under_way.discard)
         return pending.result()
 
     async def _serialize(self, call: Call, answer: bytes) -> bytes:
@@ -295,19 +324,9 @@ class GrpcCalls:
         self.held.leave(call.connection, call.held_bytes)
 
 
-def _bytes_to_reserve(operation: str, body: dict[str, Any]) -> int:
-    """Return the largest answer of a read of many items, as a stream counts it, or else 0."""
-    lane = stream_lanes.lane_of(operation, b"")
-    if lane < stream_lanes.PAGES:
-        return 0
-    request = orjson.dumps(body) if lane == stream_lanes.BATCHES else b""
-    return stream_lanes.answer_bytes_max(lane, operation, request)
-
-
 def _admitted(call: Call, decided: asyncio.Future[bool], under_way: UnderWay) -> None:
     if not decided.done():
-        call.under_way = under_way
-        under_way.add(call)
+        call.begin(under_way)
         decided.set_result(True)
 
 

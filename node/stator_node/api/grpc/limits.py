@@ -40,7 +40,7 @@ class GrpcLimits:
     stream_seconds_max: float = 60.0  # From this age on, none of its calls begins.
     stream_stop_seconds: float = 1.0  # the same, from the server's stop
     stream_request_bytes_max: int = 8 * 1_048_576  # With more unanswered, a stream is not read.
-    lane_bytes_max: int = 100 * 1_048_576  # for the answers of a lane, or a table's unary ones
+    lane_bytes_max: int = 100 * 1_048_576  # for the answers of a lane
     held_bytes_max: int = 256 * 1_048_576  # by all streams together, and by all unary calls
     unread_seconds_max: float = 30.0  # that one message may wait for its client
     stalled_seconds_max: float = 3.0  # the same, while the streams have used up their memory

@@ -27,7 +27,7 @@ from stator_core.errors import (
     UnknownOperationException,
     ValidationException,
 )
-from stator_node.api.admission import Admission, UnderWay
+from stator_node.api.admission import Admission, UnderWay, Waiter, queue_key
 from stator_node.api.grpc import stream_lanes
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.stream_outbox import Budget, Outbox
@@ -41,6 +41,7 @@ from stator_node.api.json_body import (
 )
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.trace_context import Sample
+from stator_node.api.weights import LIGHT, weigh_json
 from stator_node.interfaces import Caller, Clock, Executor, Receipt, RefusalCallback
 from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
@@ -103,10 +104,13 @@ class Call:
     ) -> None:
         self.id = number
         self.operation = operation
-        self.request = request
+        self.request = request  # until it is parsed
+        self.held_bytes = len(request) + CALL_BYTES
         self.caller = caller
         self.lane = lane
         self.answer_bytes_max = 0
+        self.weight = LIGHT
+        self.waiter: Waiter | None = None  # while it waits for admission
         self.deadline = 0.0  # monotonic
         self.arrived = 0.0  # by the clock of the slow requests' log
         self.is_open = True
@@ -158,7 +162,7 @@ class Stream:
             call.deadline, call.arrived = now + seconds, arrived
             self.next_deadline = min(self.next_deadline, call.deadline)
             self._open[call.id] = call
-            self._hold(len(call.request) + CALL_BYTES)
+            self._hold(call.held_bytes)
             call.lane.waiting.append(call)
         self.go_on()
 
@@ -267,20 +271,17 @@ class Stream:
     def _admit(self, call: Call) -> None:
         admission = self._gateway.admission
         self._reserve(call, True)
-        under_way = admission.room("stream")
+        call.weight = weigh_json(call.operation, call.request)
+        under_way = admission.room("stream", call.weight)
         if under_way is not None:
             self._begin(call, under_way)
         else:
-            begin, refuse = partial(self._admitted, call), partial(self._not_admitted, call)
-            admission.enqueue(call.operation, call.request, begin, refuse, "stream")
-
-    def _admitted(self, call: Call, under_way: UnderWay) -> None:
-        if call.is_open:
-            self._begin(call, under_way)
+            begin, refuse = partial(self._begin, call), partial(self._not_admitted, call)
+            call.waiter = waiter = Waiter(len(call.request), call.weight, begin, refuse)
+            admission.enqueue(queue_key(call.operation, call.request, "stream"), waiter)
 
     def _not_admitted(self, call: Call) -> None:
-        if call.is_open:
-            self._answer(call, NOT_ADMITTED, True)
+        self._answer(call, NOT_ADMITTED, True)
 
     def _may_begin(self, call: Call, now: float) -> bool:
         """Return whether it is early enough for a call. If not, the call is answered."""
@@ -305,9 +306,9 @@ class Stream:
             gateway.turned_away(operation, {}, refusal)
             self._fail(call, refusal)
             return
-        queued = began - call.arrived
+        queued, call.request = began - call.arrived, b""
         try:
-            if len(call.request) <= LONG_READ_BYTES:
+            if call.held_bytes <= LONG_READ_BYTES:
                 result = gateway.executor.execute(operation, document, call.caller)
             else:  # Parsing it was a long step already.
                 result = after_others(gateway.executor.execute, operation, document, call.caller)
@@ -315,7 +316,7 @@ class Stream:
             self._end(call, (operation, document, queued, began, None), b"", error)
             return
         if isinstance(result, Pending):
-            under_way.add(result)
+            under_way.add(result, call.weight)
             begun = operation, document, queued, began, slow.now()
             result.listen(partial(self._settle, call, begun, under_way))
         else:
@@ -357,8 +358,11 @@ class Stream:
     def _release(self, call: Call) -> None:
         call.is_open = False
         del self._open[call.id]
-        self._hold(-len(call.request) - CALL_BYTES)
+        self._hold(-call.held_bytes)
         call.request = b""
+        if call.waiter is not None:
+            self._gateway.admission.withdraw(call.waiter)
+            call.waiter = None
         if call.has_reserved:
             self._reserve(call, False)
 

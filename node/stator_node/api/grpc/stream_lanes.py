@@ -2,8 +2,7 @@
 
 A client may stop reading at any moment, and then every answer that is under way stays in memory.
 So a call reserves the largest answer that it can get. Calls of unlike size wait in separate lanes,
-so that a get or a write does not stand behind a thousand scans. Used by `stream.py`, and for
-the sizes by `calls.py`.
+so that a get or a write does not stand behind a thousand scans. Used by `stream.py`.
 """
 
 from __future__ import annotations
@@ -11,6 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from stator_core import limits
+from stator_node.api import weights
 
 # The lanes. Only the last two count toward what all streams may hold together. `Admission` lets
 # so few calls be under way that their single items fit.
@@ -22,15 +22,8 @@ LANE_COUNT: Final = 4
 
 _READS: Final = {
     "GetItem": ITEMS,
-    "ExecuteStatement": PAGES,
-    "GetRecords": PAGES,
-    "Query": PAGES,
-    "Scan": PAGES,
-    "SearchVectors": PAGES,
-    "BatchExecuteStatement": BATCHES,
-    "BatchGetItem": BATCHES,
-    "ExecuteTransaction": BATCHES,
-    "TransactGetItems": BATCHES,
+    **dict.fromkeys(weights.READ_PAGES, PAGES),
+    **dict.fromkeys(weights.READ_BATCHES, BATCHES),
 }
 # These return items only if they are asked to, as a result or in an error.
 _WRITES: Final = {
@@ -54,10 +47,7 @@ def answer_bytes_max(lane: int, operation: str, request: bytes) -> int:
         return 0
     if lane == ITEMS:
         return limits.ITEM_SIZE_BYTES_MAX
-    if lane == PAGES:
-        return limits.PAGE_BYTES_MAX
-    is_transaction = "Transact" in operation
-    most = limits.TRANSACTION_BYTES_MAX if is_transaction else limits.BATCH_GET_ANSWER_BYTES_MAX
-    # A statement is one object at least, and a key with its value is two.
-    items = request.count(b"{") // (1 if "Execute" in operation else 2)
-    return min(most, items * limits.ITEM_SIZE_BYTES_MAX)
+    if operation in _WRITES:
+        items = request.count(b"{") // 2
+        return min(limits.TRANSACTION_BYTES_MAX, items * limits.ITEM_SIZE_BYTES_MAX)
+    return weights.answer_bytes_max(operation, weights.entries_in_json(operation, request))

@@ -32,8 +32,11 @@ class BadBatch(Exception):
     """A message whose calls cannot be told apart, and so cannot be answered."""
 
 
-def read_batch(message: bytes) -> tuple[bytes, str, str, Any]:
-    """Return the signed bytes of a SignedBatch, its date, signature and calls. Raises BadBatch."""
+def read_batch(message: bytes) -> tuple[bytes, str, str, Any, int]:
+    """Return a SignedBatch's signed bytes, date, signature, calls and `next_bytes`.
+
+    Raises BadBatch.
+    """
     try:
         signed = stream_pb2.SignedBatch.FromString(message)
         batch = signed.batch
@@ -44,7 +47,7 @@ def read_batch(message: bytes) -> tuple[bytes, str, str, Any]:
         raise BadBatch(NOT_A_BATCH) from None
     if len(calls) > BATCH_CALLS_MAX:
         raise BadBatch(TOO_MANY_CALLS)
-    return batch, signed.date, signed.signature, calls
+    return batch, signed.date, signed.signature, calls, signed.next_bytes
 
 
 def answer_head(call_id: int, body_bytes: int, is_error: bool, request_id: bytes | None) -> bytes:

@@ -17,6 +17,7 @@ import grpc
 import grpc.aio
 
 from stator_core.errors import DynamoDBError, SerializationException
+from stator_node.api.arrivals import LARGE_BYTES, Claim
 from stator_node.api.grpc.callers import Callers
 from stator_node.api.grpc.signing import DATE, SIGNATURE
 from stator_node.api.grpc.stream import Gateway, Stream
@@ -27,6 +28,7 @@ from stator_node.pending import wait_until_set
 TIMER_SECONDS_MIN: Final = 0.005  # Deadlines that are closer to each other share a timer.
 GATHERING_POLLS: Final = 2  # They put half as many answers again into a busy stream's messages.
 GATHERED_BYTES: Final = 64 * 1_024  # Beside so many, a message's own cost is small.
+GRPC_COPIES: Final = 2  # of a message, while it is handed over
 SIGNING_CHARACTERS_MAX: Final = 128  # of a date or signature, since every refusal may quote it
 
 Status = tuple[grpc.StatusCode, str]
@@ -103,6 +105,7 @@ class Exchange:
         self._origin = callers.origin_of(context.peer(), self._metadata)
         self._stream = Stream(gateway)
         self._status: Status | None = None  # Once it is known, no further batch is taken.
+        self._claim: Claim | None = None  # for the next message, if that was announced
         self._has_room = asyncio.Event()  # wakes the reader
         self._ending_at = now + gateway.limits.stream_ending_seconds
         self._has_asked_to_end = False
@@ -121,6 +124,7 @@ class Exchange:
             return ENDED
         finally:
             reading.cancel()
+            self._release_room()
             self._timer.cancel()
             self._stream.close()
             self._stream.outbox.written()
@@ -135,7 +139,7 @@ class Exchange:
     async def _read(self) -> None:
         try:
             while self._status is None:
-                if self._stream.has_room_for_calls():
+                if self._may_read():
                     self._receive(await self._context.read())
                 else:
                     self._has_room.clear()
@@ -149,6 +153,16 @@ class Exchange:
             log.exception("a stream of calls failed")
             self._end_with(FAILED)
 
+    def _may_read(self) -> bool:
+        if self._claim is not None:
+            return self._claim.granted_at is not None
+        return self._stream.has_room_for_calls()
+
+    def _release_room(self) -> None:
+        if self._claim is not None:
+            self._gateway.admission.arrivals.release(self._claim)
+            self._claim = None
+
     def _receive(self, message: object) -> None:
         if not isinstance(message, bytes):  # The client has closed its side.
             self._end_with(OK)
@@ -156,7 +170,8 @@ class Exchange:
         if self._status is not None:
             return
         self._has_read = True
-        batch, date, signature, calls = read_batch(message)
+        batch, date, signature, calls, next_bytes = read_batch(message)
+        del message  # It may have megabytes, and so may each of its copies.
         metadata = self._metadata
         if date or signature:
             most = SIGNING_CHARACTERS_MAX
@@ -165,8 +180,14 @@ class Exchange:
             signer = self._callers.identify(METHOD, batch, metadata, self._origin)
         except DynamoDBError as error:
             self._stream.refuse(calls, error, stranger_at(self._origin.address))
+            self._release_room()
             return
+        del batch
         self._stream.take(calls, signer)
+        self._release_room()
+        if next_bytes > LARGE_BYTES:
+            size = GRPC_COPIES * min(next_bytes, self._gateway.limits.request_bytes_max)
+            self._claim = self._gateway.admission.arrivals.claim(size, self._has_room.set)
         if self._stream.next_deadline < self._timer_at:
             self._set_timer()
 
@@ -228,6 +249,10 @@ class Exchange:
         elif now >= self._stream.last_moment and self._stream.is_idle() and not self._has_read:
             self._end_with(ENDED)
         self._has_read = False
+        if self._claim is not None:  # gRPC does not tell how much of a message has come.
+            self._gateway.admission.arrivals.release_if_slow(
+                self._claim, self._claim.size // GRPC_COPIES
+            )
 
     def _is_unread(self, now: float) -> bool:
         """Return whether the client has left a message unread for too long."""

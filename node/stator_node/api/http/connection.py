@@ -4,7 +4,8 @@
 request at a time (`responder.py`), so answers leave in the order of their requests.
 
 Invariants: waiting requests are in a bounded queue; a client that does not read is not read from;
-after a refusal nothing more is parsed; no exception leaves a callback.
+a large body is read only when it has room; after a refusal nothing more is parsed; no exception
+leaves a callback.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from dataclasses import replace
 from typing import Final, Protocol, cast
 
 from stator_core.errors import ServiceUnavailable
-from stator_node.api.admission import Queue
+from stator_node.api.arrivals import LARGE_BYTES, Claim
 from stator_node.api.http.limits import (
     PARSE_SLICE_BYTES,
     QUEUED_REQUEST_BYTES,
@@ -26,32 +27,29 @@ from stator_node.api.http.limits import (
 )
 from stator_node.api.http.parser import Phase, Refused, RequestParser
 from stator_node.api.http.responder import Responder, ResponderOwner
-from stator_node.api.http.response import (
-    CONTINUE,
-    JSON_TYPE,
-    Answer,
-)
-from stator_node.api.http.skimmer import Skimmer
+from stator_node.api.http.response import CONTINUE, Answer
 from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
+from stator_node.api.weights import LIGHT, Weight
 from stator_node.interfaces import CachePort
 
 TOO_SLOW: Final = Answer(408, content_type=b"")
 NO_ROOM: Final = Answer(503, error_body(ServiceUnavailable()))
-SKIMMED_HEADERS: Final[Headers] = {b"content-type": JSON_TYPE}
 
 
 class ConnectionOwner(ResponderOwner, Protocol):
     """What a connection needs of the server that made it."""
 
     limits: HttpLimits
-    skimmer: Skimmer
     cache: CachePort
     held_bytes: int  # of all connections; each adds its own
 
     def admit(self, connection: HttpConnection) -> bool:
         """Count a new connection in. False: there are too many."""
+
+    def is_full(self) -> bool:
+        """Return whether a further connection would be too many."""
 
     def forget(self, connection: HttpConnection) -> None:
         """Count a lost connection out."""
@@ -64,9 +62,9 @@ class HttpConnection(Responder):
     """The event loop's protocol object of one client."""
 
     __slots__ = (
-        "_continue_due", "_drained_bytes", "_is_old", "_old_at", "_owner", "_parser", "_paused",
-        "_queue", "_queued_bytes", "_refusal", "_unparsed", "_unread_bytes", "_unsent_bytes",
-        "_write_paused", "held_bytes",
+        "_claim", "_continue_due", "_drained_bytes", "_is_old", "_old_at", "_owner", "_parser",
+        "_paused", "_queue", "_queued_bytes", "_refusal", "_unparsed", "_unread_bytes", "_unsent",
+        "_unsent_bytes", "_write_paused", "held_bytes",
     )  # fmt: skip
 
     def __init__(self, server: ConnectionOwner, age_seconds: float = math.inf) -> None:
@@ -75,11 +73,13 @@ class HttpConnection(Responder):
         self._parser: RequestParser | None = None  # None: nothing more is parsed
         self._queue: deque[tuple[bytes, bytes, Headers, Body]] = deque()
         self._queued_bytes = 0
+        self._claim: Claim | None = None  # for a large body that is being received
         self._continue_due = False
         self._unparsed = b""  # what came while the queue was full, or waits for its `ReadBatch`
         self.held_bytes = 0  # as counted in the server's sum
         self._paused = False
         self._write_paused = False
+        self._unsent = LIGHT  # the answers at which writing was paused
         self._unsent_bytes = 0  # of answers, when the client last made progress in reading them
         self._unread_bytes = 0  # of answers that it has stopped reading; these count as held
         self._refusal: Answer | None = None  # the last answer, not yet written
@@ -106,6 +106,10 @@ class HttpConnection(Responder):
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = None
         self._let_go()
+        self._weigh_unsent(LIGHT)
+        if self._waiter is not None:
+            self._owner.admission.withdraw(self._waiter)
+            self._waiter = None
         self._owner.forget(self)
 
     def data_received(self, data: bytes) -> None:
@@ -120,9 +124,6 @@ class HttpConnection(Responder):
                 self._paused = True  # until the loop's next iteration
                 self._transport.pause_reading()
                 self._work_soon()
-        elif server.admission.is_refusing and (queue := self._full_queue(parser, data)):
-            self._busy, self._headers = True, SKIMMED_HEADERS
-            server.admission.turn_away(queue, self._not_admitted)
         elif (batch := server.batch.received) is not None:
             self._unparsed = data
             batch.append(self)
@@ -130,9 +131,16 @@ class HttpConnection(Responder):
             self._parse(parser, data)
 
     def eof_received(self) -> bool:
-        """The client has finished sending; it may still wait for answers."""
+        """The client has finished sending; it may still wait for answers.
+
+        So it is when a client gives up. A request that has had to wait is therefore refused.
+        """
         self.parse_received()
         self._closing = True
+        admission, waiter = self._owner.admission, self._waiter
+        if waiter is not None and admission.has_waited(waiter):
+            admission.withdraw(waiter)
+            self._not_admitted()
         owed = self._busy or bool(self._queue)
         # TLS knows no half-closed connection.
         return owed and self._transport is not None and self._transport.can_write_eof()
@@ -141,13 +149,21 @@ class HttpConnection(Responder):
         """The client does not read its answers: none of its requests is taken now."""
         self._write_paused = True
         self._unsent_bytes = self._transport.get_write_buffer_size() if self._transport else 0
+        self._weigh_unsent(Weight(self._unsent_bytes))
         self._since = self._owner.tick
         self._govern_reading()
 
     def resume_writing(self) -> None:
         self._write_paused, self._unread_bytes = False, 0
+        self._weigh_unsent(LIGHT)
         self._since = self._owner.tick
         self._work_soon()
+
+    def _weigh_unsent(self, unsent: Weight) -> None:
+        load = self._owner.admission.load
+        load.remove(self._unsent)
+        load.add(unsent)
+        self._unsent = unsent
 
     # ------------------------------------------------------------------------------ receiving
 
@@ -157,17 +173,6 @@ class HttpConnection(Responder):
             data, self._unparsed = self._unparsed, b""
             if self._parser is not None and not self._closing:
                 self._parse(self._parser, data)
-
-    def _full_queue(self, parser: RequestParser, data: bytes) -> Queue | None:
-        """Return the queue that refuses `data` unparsed, if that is the next request to answer."""
-        if self._busy or self._queue or self._write_paused or parser.received_bytes:
-            return None
-        server = self._owner
-        if self._is_old or (skimmed := server.skimmer.skim(data)) is None:
-            return None
-        target, body = skimmed
-        operation = server.reader.operation_in({b"x-amz-target": target})
-        return server.admission.full_queue(operation, body)
 
     def _parse(self, parser: RequestParser, data: bytes | memoryview) -> None:
         """Parse one slice; its complete requests are answered or queued on the way."""
@@ -180,10 +185,24 @@ class HttpConnection(Responder):
         if received or self._queue or self.held_bytes:
             if received == len(data):
                 self._since = self._owner.tick  # A request began in this slice.
+            elif parser.phase is Phase.BODY and self._claim is None:
+                self._claim_room(parser.body_bytes_expected())
             self._count_held()
             self._govern_reading()
             if self._owner.held_bytes > self._owner.limits.held_bytes_max:
                 self._owner.make_room()
+
+    def _claim_room(self, body_bytes: int) -> None:
+        if body_bytes > LARGE_BYTES:
+            self._claim = self._owner.admission.arrivals.claim(body_bytes, self._work)
+
+    def _waits_for_room(self) -> bool:
+        return self._claim is not None and self._claim.granted_at is None
+
+    def _release_room(self) -> None:
+        if self._claim is not None:
+            self._owner.admission.arrivals.release(self._claim)
+            self._claim = None
 
     def _parse_slices(self, data: bytes) -> None:
         view = memoryview(data)
@@ -216,6 +235,7 @@ class HttpConnection(Responder):
             self._queued_bytes += len(body) + QUEUED_REQUEST_BYTES
         else:
             self._serve(method, url, headers, body)
+        self._release_room()
 
     def continue_expected(self) -> None:
         """Called by the parser when the client waits for leave to send its body."""
@@ -230,7 +250,7 @@ class HttpConnection(Responder):
 
     def _count_held(self) -> None:
         held = self._queued_bytes + len(self._unparsed) + self._unread_bytes
-        if self._parser is not None:
+        if self._parser is not None and (self._claim is None or self._claim.is_released):
             held += self._parser.received_bytes
         self._owner.held_bytes += held - self.held_bytes
         self.held_bytes = held
@@ -245,6 +265,7 @@ class HttpConnection(Responder):
             self._write_paused
             or len(self._queue) >= limits.pipelined_requests_max
             or self._queued_bytes >= limits.body_bytes_max
+            or self._waits_for_room()
         )
         if full and not self._paused:
             self._paused = True
@@ -262,13 +283,21 @@ class HttpConnection(Responder):
     def _owes_more(self) -> bool:
         return bool(self._queue) or self._refusal is not None
 
+    def _not_admitted(self) -> None:
+        makes_way = self._owner.is_full() and not self._queue
+        self._closing = self._closing or makes_way
+        super()._not_admitted()
+        if makes_way and self._transport and not self._transport.get_write_buffer_size():
+            self._owner.forget(self)  # The loop reports its end only later.
+
     def _work_soon(self) -> None:
         """Go on with what waits, if anything does, in a turn of its own: never nested."""
         if self._queue or self._closing or self._paused or self._continue_due or self._refusal:
             asyncio.get_running_loop().call_soon(self._work)
 
     def _work(self) -> None:
-        if self._is_old and self._queue and self.held_bytes == self._queued_bytes:
+        has_more = self.held_bytes > self._queued_bytes or self._claim is not None
+        if self._is_old and self._queue and not has_more:
             self._closing = True  # No part of a further request has come.
         while self._queue and not self._busy and not self._write_paused:
             method, url, headers, body = self._queue.popleft()
@@ -296,6 +325,7 @@ class HttpConnection(Responder):
         self._parser.close()
         self._parser = None
         self._unparsed = b""
+        self._release_room()
         self._count_held()
         self._refusal = answer
         if not self._busy and not self._queue:
@@ -314,6 +344,7 @@ class HttpConnection(Responder):
         self._queue.clear()
         self._queued_bytes = self._unread_bytes = 0
         self._unparsed = b""
+        self._release_room()
         if self._parser is not None:
             self._parser.close()
             self._parser = None
@@ -376,6 +407,8 @@ class HttpConnection(Responder):
             return
         limits = self._owner.limits
         waited, self._is_old = tick - self._since, tick >= self._old_at
+        if self._claim is not None and self._parser is not None:
+            self._owner.admission.arrivals.release_if_slow(self._claim, self._parser.received_bytes)
         if self._write_paused:
             if waited > limits.unread_answer_seconds_max:
                 transport.abort()
@@ -391,7 +424,7 @@ class HttpConnection(Responder):
                 self._refuse(TOO_SLOW)
         elif self._parser is not None and self._parser.phase is Phase.BODY:
             if waited > limits.body_seconds_max:
-                self._refuse(TOO_SLOW)
+                self._refuse(NO_ROOM if self._waits_for_room() else TOO_SLOW)
         elif waited > limits.idle_seconds_max:
             self.stop()
 

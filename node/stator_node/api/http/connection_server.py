@@ -106,10 +106,13 @@ class ConnectionServer[C: Connection](ABC):
 
     def admit(self, connection: C) -> bool:
         """Count a new connection in, unless there are too many."""
-        if len(self._connections) >= self.limits.connections_max or not self.has_capacity():
+        if self.is_full() or not self.has_capacity():
             return False
         self._connections[connection] = None
         return True
+
+    def is_full(self) -> bool:
+        return len(self._connections) >= self.limits.connections_max
 
     def has_capacity(self) -> bool:
         return open_files.has_capacity()

@@ -50,6 +50,7 @@ class ServerLimits:
     connections_max: int = 10_000
     handshake_seconds_max: float = 60.0  # of TLS
     # Over all connections: partly received, unparsed and waiting requests, and unread answers.
+    # Large bodies of HTTP are counted in `arrivals.py` instead.
     held_bytes_max: int = 256 * 1_048_576
     unread_answer_seconds_max: float = 30.0  # over the write buffer bound
     # A refused client may still be sending; closing at once would reset the answer away.

@@ -109,6 +109,11 @@ class RequestParser:
             self.received_bytes += len(data)
             self._check_unfinished()
 
+    def body_bytes_expected(self) -> int:
+        """Return the most bytes that the body which is being received can have."""
+        length = self._headers.get(b"content-length")
+        return self._limits.body_bytes_max if length is None else int(length)
+
     def close(self) -> None:
         """Let go of llhttp, which refers back here. Nothing may be fed after that."""
         del self._parser

@@ -16,7 +16,7 @@ from functools import partial
 from typing import Final, Protocol
 
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_node.api.admission import Admission, UnderWay
+from stator_node.api.admission import Admission, UnderWay, Waiter, queue_key
 from stator_node.api.http.codings import compress
 from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (
@@ -40,6 +40,7 @@ from stator_node.api.http.response import (
 from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
+from stator_node.api.weights import LIGHT, Weight, weigh_json
 from stator_node.interfaces import Executor, RefusalCallback, stranger_at
 from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
@@ -68,7 +69,7 @@ class Responder(asyncio.Protocol):
 
     __slots__ = (
         "_busy", "_closing", "_headers", "_peer", "_request", "_server", "_since", "_transport",
-        "_under_way",
+        "_under_way", "_waiter",
     )  # fmt: skip
 
     _peer: Peer  # known once the connection is made
@@ -78,6 +79,7 @@ class Responder(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None  # None: lost, or not made yet
         self._busy = False  # a request waits for admission, or is with the executor
         self._headers: Headers = {}  # of the request that is being answered
+        self._waiter: Waiter | None = None  # while it waits for admission
         self._request = NO_REQUEST  # while the executor has it
         self._closing = False  # no further request; closed when all answers are out
         self._since = server.tick  # of the last step forward
@@ -98,34 +100,40 @@ class Responder(asyncio.Protocol):
             if page is not None and not server.cors.admits(page):
                 self._answer(replace(REFUSED, send_body=method != b"HEAD"))
                 return
-        under_way = server.admission.room()
+        operation = server.reader.operation_in(headers)
+        weight = weigh_json(operation, body) if operation else LIGHT
+        under_way = server.admission.room("http", weight)
         if under_way is not None:
-            self._begin(method, url, body, under_way)
-        elif not (operation := server.reader.operation_in(headers)):  # A probe, or another service.
-            self._begin(method, url, body, set())
+            self._begin(method, url, body, weight, under_way)
+        elif not operation:  # A probe, or another service.
+            self._begin(method, url, body, weight, UnderWay(server.admission.load))
         else:
+            begin = partial(self._admitted, method, url, body, weight, SLOW_REQUESTS.now())
             self._busy = True
-            begin = partial(self._admitted, method, url, body, SLOW_REQUESTS.now())
-            server.admission.enqueue(operation, body, begin, self._not_admitted)
+            self._waiter = waiter = Waiter(len(body), weight, begin, self._not_admitted)
+            server.admission.enqueue(queue_key(operation, body, "http"), waiter)
 
     def _not_admitted(self) -> None:
-        self._busy = False
-        if self._closing or b"origin" in self._headers:
-            self._answer(OVERLOADED)
-        elif self._transport is not None:
-            self._since, asked_in = self._server.tick, self._headers.get(b"content-type")
-            self._transport.write(self._server.answers.overloaded(asked_in))
+        self._busy, self._waiter = False, None
+        self._answer(OVERLOADED)
         self._work_soon()
 
-    def _admitted(self, method: bytes, url: bytes, body: Body, at: float, into: UnderWay) -> None:
-        self._busy = False
-        if self._transport is not None:
-            self._begin(method, url, body, into, SLOW_REQUESTS.now() - at)
-            if not self._busy:
-                self._work_soon()
+    def _admitted(
+        self, method: bytes, url: bytes, body: Body, weight: Weight, at: float, into: UnderWay
+    ) -> None:
+        self._busy, self._waiter = False, None
+        self._begin(method, url, body, weight, into, SLOW_REQUESTS.now() - at)
+        if not self._busy:
+            self._work_soon()
 
     def _begin(
-        self, method: bytes, url: bytes, body: Body, under_way: UnderWay, queued: float = 0.0
+        self,
+        method: bytes,
+        url: bytes,
+        body: Body,
+        weight: Weight,
+        under_way: UnderWay,
+        queued: float = 0.0,
     ) -> None:
         server, headers, slow = self._server, self._headers, SLOW_REQUESTS
         operation, began = "", slow.begin()
@@ -144,7 +152,7 @@ class Responder(asyncio.Protocol):
                 self._busy = True
                 self._request = operation, document, queued, began, slow.now()
                 self._under_way = under_way
-                under_way.add(result)
+                under_way.add(result, weight)
                 result.listen(self._settle)
         except NotAnOperation as other:
             self._answer(other.answer)

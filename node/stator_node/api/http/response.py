@@ -1,9 +1,9 @@
 """Serializes HTTP responses: status line, headers and body, in one piece.
 
 Called by `connection.py` once per request; the server's sweep calls `set_date` once a second.
-The usual answer (200, JSON, connection kept) is one formatting of a prepared head, and so is the
-refusal under overload. Invariant: the CRC-32 and the length are those of the bytes as sent, after
-compression (SDKs retry on a mismatch).
+The usual answer (200, JSON, connection kept) is one formatting of a prepared head.
+Invariant: the CRC-32 and the length are those of the bytes as sent, after compression (SDKs retry
+on a mismatch).
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 import time
 import zlib
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final
 
@@ -47,7 +47,6 @@ class Answers:
         self.new_request_id = request_id
         self._date = b""
         self._usual: dict[bytes | None, bytes] = {}  # by content type
-        self._overloaded: dict[bytes | None, bytes] = {}  # the same
 
     def set_date(self, now: float) -> None:
         """Date every following answer `now`, in seconds since the epoch."""
@@ -58,18 +57,11 @@ class Answers:
                 b"Content-Length: %%d\r\nConnection: keep-alive\r\nx-amzn-RequestId: %%b\r\n"
                 b"x-amz-crc32: %%d\r\n\r\n%%b" % (self._date, content_type)
             )
-            refusal = replace(OVERLOADED, content_type=content_type)
-            self._overloaded[content_type] = self.write(refusal, request_id=b"%b")
 
     def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
         """Serialize a result for a request of this content type. The connection stays open."""
         form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
         return form % (len(body), self.new_request_id(), zlib.crc32(body), body)
-
-    def overloaded(self, asked_in: bytes | None) -> bytes:
-        """Serialize OVERLOADED for a connection that stays open, and a request of this type."""
-        form = self._overloaded.get(asked_in) or self._overloaded[json_type(asked_in)]
-        return form % self.new_request_id()
 
     def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
         """Serialize any other answer."""

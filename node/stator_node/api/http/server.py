@@ -19,7 +19,6 @@ from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.request import ExtraEndpoint, RequestReader, noting_invocations
 from stator_node.api.http.response import Answers
 from stator_node.api.http.services.dispatcher import ServiceDispatcher
-from stator_node.api.http.skimmer import Skimmer
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.api.trace_context import Sample, noting_traces
@@ -67,11 +66,16 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self.reader = RequestReader(
             executor.operations, verify, region, self.limits, extra_endpoints, services.take
         )
-        self.skimmer = Skimmer()
         self.answers.set_date(clock.now())
 
     def _connection(self) -> HttpConnection:
         return HttpConnection(self, next(self._ages))
+
+    def admit(self, connection: HttpConnection) -> bool:
+        """If there are too many, one that waits makes way. So a flood shuts nobody out."""
+        if self.is_full():
+            self.admission.refuse_oldest("http")
+        return super().admit(connection)
 
     def sweep(self) -> None:
         self.answers.set_date(self._clock.now())

@@ -22,7 +22,7 @@ from stator_node.printing import counted, duration, size
 
 FATES: Final = {
     "TableThrottled": "throttled",
-    "GatewaysOverloaded": "refused",
+    "GatewaysOverloaded": "refused or kept waiting for over a second",
     "TableRequestsFail": "answered with a server error",
 }
 

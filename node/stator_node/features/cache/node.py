@@ -107,7 +107,6 @@ class GatewayCache:
             with cannot_listen(self._host, settings.http_port, "--cache-port"):
                 await http.start(self._host, settings.http_port, tls=tls)
             self._http = http
-            self._role.queues.append(http.admission)
         if settings.dax_port is not None:
             dax = self._dax_server(keys)
             with cannot_listen(self._host, settings.dax_port, "--dax-port"):

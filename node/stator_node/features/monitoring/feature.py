@@ -184,14 +184,15 @@ class Monitoring(Feature):
 
 
 class _ShedRequests:
-    """Turns the totals of a gateway's queues into samples."""
+    """Turns the requests that a gateway's queues have shed, or begun late, into samples."""
 
     def __init__(self, gateway: GatewayRole) -> None:
         self._gateway = gateway
         self._told = 0
 
     def samples(self) -> Iterator[Sample]:
-        before, self._told = self._told, sum(queue.shed for queue in self._gateway.queues)
+        total = sum(queue.shed + queue.late for queue in self._gateway.queues)
+        before, self._told = self._told, total
         if self._told > before:
             yield series(SHED), events(self._told - before)
 

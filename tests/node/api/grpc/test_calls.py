@@ -339,7 +339,8 @@ def get(table_name: str) -> data_pb2.GetItemRequest:
 def test_calls_wait_by_table_and_those_beyond_get_https_refusal(monkeypatch) -> None:
     monkeypatch.setattr(admission, "UNDER_WAY_MAX", 1)
     monkeypatch.setattr(admission, "WAITING_MAX", 1)
-    monkeypatch.setattr(admission, "TICK_SECONDS", 1_000)
+    monkeypatch.setattr(admission, "STALL_TICKS", -1)
+    monkeypatch.setattr(admission, "TICK_SECONDS", 0.002)
     table, stuck = SmallTable(), Pending()
     table.later += [stuck, stuck]
 
@@ -369,9 +370,9 @@ def test_a_cancelled_call_counts_as_a_load_until_the_executor_has_ended() -> Non
         await until(lambda: table.asked)
         waiting.cancel()
         await until(lambda: calls.requests_under_way == 0)
-        assert len(calls.admission.room()) == 1
+        assert len(calls.admission.room().counted) == 1
         stuck.resolve(b"{}")
-        assert len(calls.admission.room()) == 0
+        assert len(calls.admission.room().counted) == 0
 
     serve(table, scenario)
 

@@ -237,7 +237,7 @@ async def test_calls_wait_for_admission_and_a_closed_streams_are_never_begun():
 @in_a_loop
 async def test_a_call_that_admission_refuses_is_throttled():
     world = World()
-    world.gateway.admission.room = lambda way: None
-    world.gateway.admission.enqueue = lambda operation, body, begin, refuse, way: refuse()
+    world.gateway.admission.room = lambda way, weight: None
+    world.gateway.admission.enqueue = lambda key, waiter: waiter.refuse()
     await world.send(call_of(1))
     assert (world.errors(), world.table.asked) == ([(1, "ThrottlingException")], [])

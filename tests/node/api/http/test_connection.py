@@ -353,20 +353,20 @@ def test_uploads_together_may_hold_only_so_much_and_the_largest_gives_way() -> N
     """Many slow uploads meet one bound; the small ones go on, the large one may come again."""
 
     async def scenario() -> None:
-        bound = 1_000_000
+        bound = 250_000  # Larger bodies wait for room instead.
         small = limits(held_bytes_max=bound, body_bytes_max=bound)
         async with serving(ScriptedExecutor(), limits=small) as served:
             first, large, last = [await served.connect() for _ in range(3)]
-            head = request(body=b"", content_length="400000")
-            await first.send(head, b" " * 300_000)
-            await until(lambda: served.endpoint.held_bytes > 300_000)
-            await large.send(request(body=b"", content_length="900000"), b" " * 500_000)
-            await until(lambda: served.endpoint.held_bytes > 800_000)
-            await last.send(head, b" " * 300_000)
+            head = request(body=b"", content_length="100000")
+            await first.send(head, b" " * 75_000)
+            await until(lambda: served.endpoint.held_bytes > 75_000)
+            await large.send(request(body=b"", content_length="225000"), b" " * 125_000)
+            await until(lambda: served.endpoint.held_bytes > 200_000)
+            await last.send(head, b" " * 75_000)
 
             assert (await large.reply()).error[:2] == (503, "ServiceUnavailable")
             for client in (first, last):
-                assert (await client.ask(b" " * 99_998 + b"{}")).status == 200
+                assert (await client.ask(b" " * 24_998 + b"{}")).status == 200
             assert served.endpoint.held_bytes == 0
 
     run(scenario())

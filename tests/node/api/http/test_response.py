@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import replace
 
 import pytest
 
 from stator_core.errors import ConditionalCheckFailedException, SerializationException
-from stator_node.api.http.response import OVERLOADED, PLAIN_JSON_TYPE, Answer, Answers
+from stator_node.api.http.response import Answer, Answers
 from stator_node.api.json_body import error_body
 
 
@@ -34,12 +33,6 @@ def test_the_usual_answer_has_dynamodbs_headers_and_nothing_else(answers: Answer
 
 def test_any_answer_can_be_the_usual_one(answers: Answers) -> None:
     assert answers.write(Answer(200, b"{}")) == answers.usual(b"{}")
-
-
-def test_the_prepared_refusal_is_the_one_that_would_be_written(answers: Answers) -> None:
-    assert answers.overloaded(None) == answers.write(OVERLOADED)
-    plain = replace(OVERLOADED, content_type=PLAIN_JSON_TYPE)
-    assert answers.overloaded(b"application/json; charset=utf-8") == answers.write(plain)
 
 
 def test_an_answer_to_head_tells_the_length_and_sends_no_body(answers: Answers) -> None:

@@ -24,6 +24,7 @@ SLICE_SECONDS: Final = 0.000_2  # of a turn, for each table; it always has one r
 LONE_SLICE_SECONDS: Final = 0.02  # for a table that has no neighbour
 NEIGHBOUR_SECONDS: Final = 1.0  # so long ago another table's request may be
 # With a gateway's eight seconds for its partition call, clients give up after that.
+LATE_SECONDS: Final = 1.0
 WAIT_SECONDS_MAX: Final = 2.0
 REFUSALS_PER_SECOND: Final = 100
 REFUSALS_AT_ONCE: Final = 50
@@ -63,7 +64,7 @@ class FairExecutor:
         self._last = ""
         self._shared_until = -inf
         self._refused_until: dict[str, float] = {}  # when a table's refusals so far are paid for
-        self.shed = 0
+        self.shed = self.late = 0
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
@@ -148,6 +149,8 @@ class FairExecutor:
                 if now - since > WAIT_SECONDS_MAX:
                     found = self._overloaded()
                 else:
+                    if now - since > LATE_SECONDS:
+                        self.late += 1
                     found = as_pending(self._run(table, now, operation, body, caller))
                 found.listen(partial(pass_on, answer))
 

@@ -24,7 +24,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16stator/v1/stream.proto\x12\tstator.v1\"=\n\x0bSignedBatch\x12\r\n\x05\x62\x61tch\x18\x01 \x01(\x0c\x12\x0c\n\x04\x64\x61te\x18\x02 \x01(\t\x12\x11\n\tsignature\x18\x03 \x01(\t\"+\n\tCallBatch\x12\x1e\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x0f.stator.v1.Call\"\x93\x01\n\x04\x43\x61ll\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x11\n\toperation\x18\x02 \x01(\t\x12\x0f\n\x07request\x18\x03 \x01(\x0c\x12\x1c\n\x14timeout_milliseconds\x18\x04 \x01(\r\x12\x15\n\rinvocation_id\x18\x05 \x01(\t\x12\x11\n\tis_resent\x18\x06 \x01(\x08\x12\x13\n\x0btraceparent\x18\x07 \x01(\t\"D\n\x0b\x41nswerBatch\x12\"\n\x07\x61nswers\x18\x01 \x03(\x0b\x32\x11.stator.v1.Answer\x12\x11\n\tis_ending\x18\x02 \x01(\x08\"H\n\x06\x41nswer\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x0c\n\x04\x62ody\x18\x02 \x01(\x0c\x12\x10\n\x08is_error\x18\x03 \x01(\x08\x12\x12\n\nrequest_id\x18\x04 \x01(\t2L\n\nCallStream\x12>\n\x08\x45xchange\x12\x16.stator.v1.SignedBatch\x1a\x16.stator.v1.AnswerBatch(\x01\x30\x01\x42>\n\rdev.stator.v1B\x0bStreamProtoP\x01Z\x12stator/v1;statorv1\xaa\x02\tStator.V1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16stator/v1/stream.proto\x12\tstator.v1\"Q\n\x0bSignedBatch\x12\r\n\x05\x62\x61tch\x18\x01 \x01(\x0c\x12\x0c\n\x04\x64\x61te\x18\x02 \x01(\t\x12\x11\n\tsignature\x18\x03 \x01(\t\x12\x12\n\nnext_bytes\x18\x04 \x01(\r\"+\n\tCallBatch\x12\x1e\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x0f.stator.v1.Call\"\x93\x01\n\x04\x43\x61ll\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x11\n\toperation\x18\x02 \x01(\t\x12\x0f\n\x07request\x18\x03 \x01(\x0c\x12\x1c\n\x14timeout_milliseconds\x18\x04 \x01(\r\x12\x15\n\rinvocation_id\x18\x05 \x01(\t\x12\x11\n\tis_resent\x18\x06 \x01(\x08\x12\x13\n\x0btraceparent\x18\x07 \x01(\t\"D\n\x0b\x41nswerBatch\x12\"\n\x07\x61nswers\x18\x01 \x03(\x0b\x32\x11.stator.v1.Answer\x12\x11\n\tis_ending\x18\x02 \x01(\x08\"H\n\x06\x41nswer\x12\n\n\x02id\x18\x01 \x01(\x04\x12\x0c\n\x04\x62ody\x18\x02 \x01(\x0c\x12\x10\n\x08is_error\x18\x03 \x01(\x08\x12\x12\n\nrequest_id\x18\x04 \x01(\t2L\n\nCallStream\x12>\n\x08\x45xchange\x12\x16.stator.v1.SignedBatch\x1a\x16.stator.v1.AnswerBatch(\x01\x30\x01\x42>\n\rdev.stator.v1B\x0bStreamProtoP\x01Z\x12stator/v1;statorv1\xaa\x02\tStator.V1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,15 +33,15 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'\n\rdev.stator.v1B\013StreamProtoP\001Z\022stator/v1;statorv1\252\002\tStator.V1'
   _globals['_SIGNEDBATCH']._serialized_start=37
-  _globals['_SIGNEDBATCH']._serialized_end=98
-  _globals['_CALLBATCH']._serialized_start=100
-  _globals['_CALLBATCH']._serialized_end=143
-  _globals['_CALL']._serialized_start=146
-  _globals['_CALL']._serialized_end=293
-  _globals['_ANSWERBATCH']._serialized_start=295
-  _globals['_ANSWERBATCH']._serialized_end=363
-  _globals['_ANSWER']._serialized_start=365
-  _globals['_ANSWER']._serialized_end=437
-  _globals['_CALLSTREAM']._serialized_start=439
-  _globals['_CALLSTREAM']._serialized_end=515
+  _globals['_SIGNEDBATCH']._serialized_end=118
+  _globals['_CALLBATCH']._serialized_start=120
+  _globals['_CALLBATCH']._serialized_end=163
+  _globals['_CALL']._serialized_start=166
+  _globals['_CALL']._serialized_end=313
+  _globals['_ANSWERBATCH']._serialized_start=315
+  _globals['_ANSWERBATCH']._serialized_end=383
+  _globals['_ANSWER']._serialized_start=385
+  _globals['_ANSWER']._serialized_end=457
+  _globals['_CALLSTREAM']._serialized_start=459
+  _globals['_CALLSTREAM']._serialized_end=535
 # @@protoc_insertion_point(module_scope)

@@ -7,14 +7,16 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class SignedBatch(_message.Message):
-    __slots__ = ("batch", "date", "signature")
+    __slots__ = ("batch", "date", "signature", "next_bytes")
     BATCH_FIELD_NUMBER: _ClassVar[int]
     DATE_FIELD_NUMBER: _ClassVar[int]
     SIGNATURE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_BYTES_FIELD_NUMBER: _ClassVar[int]
     batch: bytes
     date: str
     signature: str
-    def __init__(self, batch: _Optional[bytes] = ..., date: _Optional[str] = ..., signature: _Optional[str] = ...) -> None: ...
+    next_bytes: int
+    def __init__(self, batch: _Optional[bytes] = ..., date: _Optional[str] = ..., signature: _Optional[str] = ..., next_bytes: _Optional[int] = ...) -> None: ...
 
 class CallBatch(_message.Message):
     __slots__ = ("calls",)
