@@ -36,6 +36,7 @@ import headline_cases
 import latencies
 import moves
 import overload
+import own_writes
 import write_pages
 import ycsb
 from bill import measuring
@@ -132,6 +133,7 @@ def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
         "interfaces": partial(interfaces.figures, kinds=["small"] if sizes is SMOKE else [*TABLES]),
         "ycsb": ycsb.figures,
         "overload": lambda run: overload.figures(7 * run.seconds),
+        "own-writes": own_writes.figures,
         "failover": failover,
         "fixture": lambda run: fixture.figures(run.rounds),
         "lost-volume": lambda _: moves.figures(megabytes),

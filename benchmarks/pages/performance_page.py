@@ -61,6 +61,7 @@ def page(figures: Figures, **texts: str) -> str:
         speed=speed_table(figures["speed"]["servers"], origin["clients"]),
         ycsb=ycsb_table(figures["ycsb"]),
         overload=overload_table(figures["overload"], with_rates=False),
+        own_writes=own_writes_text(figures["own-writes"]),
         kills=len(failovers),
         failover=f"{statistics.median(failovers):.1f}",
         longest_failover=f"{max(failovers):.1f}",
@@ -142,6 +143,15 @@ def overload_table(servers: Figures, with_rates: bool = True) -> str:
     shares = (f"{each['served'] / each['greatest_rate']:.2f}" for each in servers.values())
     rows.insert(len(rates), ["served, of the maximum throughput", *shares])
     return text_table(("", *servers), rows)
+
+
+def own_writes_text(cases: Figures) -> str:
+    return " ".join(
+        f"With {name}, **{100 * case['missed'] / case['writes']:.1f} %** of "
+        f"{whole(case['writes'])} Queries miss their write, and the median one takes "
+        f"{milliseconds(case['p50'])} ms."
+        for name, case in cases.items()
+    )
 
 
 def copies_table(figures: Figures) -> str:

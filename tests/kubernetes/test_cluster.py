@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from pods import ZONE, busybox, pod, pod_spec, service, stateful_set, volume_claim
-from samples.sample_pool import a_pool
+from samples.sample_pool import BODY, a_pool
 from stator_operator.objects.services import gateway_service
 from testbed.cluster import PREFIX, Cluster, remove_what_was_left
 from testbed.given import GivenCluster
@@ -140,7 +140,9 @@ def test_session_affinity_keeps_a_client_at_one_gateway_of_its_zone_even_when_mo
     kubectl, own = own_cluster.kubectl, f"--namespace={namespace}"
     services = {"spread": {}, "sticky": {"sessionAffinity": "ClientIP"}}
     for name, wanted in services.items():
-        spec = gateway_service(a_pool(gateway={"service": wanted}))["spec"]
+        spec = gateway_service(a_pool(gateway=BODY["spec"]["gateway"] | {"service": wanted}))[
+            "spec"
+        ]
         spec["ports"] = [{"port": 8080}]
         kubectl.apply(service(name, 8080) | {"spec": spec}, namespace=namespace)
     gateways = spec["selector"]
