@@ -105,16 +105,19 @@ def test_a_node_that_was_down_leaves_a_trace_and_is_not_said_to_lead(tmp_path, s
         supervisor, gateway = pods.start_supervisor(), pods.start_gateway()
         with closing(client_of(gateway)) as client:
             create_music(client)
-            for number in range(5):
+            for number in range(8):
                 client.create_table(**create_body() | {"TableName": f"table-{number}"})
         wait_for(lambda: stator(gateway.url, "status")[0] == 0, "a whole pool")
         assert "NodeSilent" not in stator(gateway.url, "status")[1]
         listed = json.loads(stator(gateway.url, "cluster", "status", "--output=json")[1])
         node_id = listed["nodes"][1]["node_id"][:8]
 
-        nodes[1].kill()
         before = len(supervisor.written)
+        nodes[1].kill()
         wait_for(lambda: "does not answer" in supervisor.written[before:], "the log")
+        wait_for(
+            lambda: "PROBLEM: ReplicasLacking" in stator(gateway.url, "status")[1], "elections"
+        )
         assert f"to {node_id}" not in supervisor.written[before:]
         nodes[1].start()
 
