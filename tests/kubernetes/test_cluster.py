@@ -153,7 +153,8 @@ def test_session_affinity_keeps_a_client_at_one_gateway_of_its_zone_even_when_mo
     def reached(name: str) -> set[str]:
         """The pods that answer 40 connections."""
         address = kubectl.get("service", name, own)["spec"]["clusterIP"]
-        loop = f"for _ in $(seq 40); do wget -q -T 2 -O - {address}:8080; done; true"
+        ask = rf"printf 'GET / HTTP/1.0\r\n\r\n' | nc -w 2 {address} 8080 | tail -n 1"
+        loop = f"for _ in $(seq 40); do {ask}; done"
         return set(kubectl("exec", own, "client", "--", "sh", "-c", loop).split())
 
     start("client", "zone-1", pod_spec(busybox("sleep 1000")), None)
@@ -169,6 +170,7 @@ def test_session_affinity_keeps_a_client_at_one_gateway_of_its_zone_even_when_mo
     assert reached("sticky") == {kept}
 
     kubectl("delete", "pod", kept, own)
+    wait_for(lambda: kept not in reached("sticky"), "end of the deleted pod")
     (following,) = reached("sticky")
     assert following not in {kept, "far"}
 
