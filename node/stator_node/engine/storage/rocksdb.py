@@ -157,10 +157,12 @@ def family_options(
     file_bytes: int = TABLE_FILE_BYTES_MAX,
     *,
     encrypted: bool = False,
+    appended: bool = False,
 ) -> Options:
     """Return the options of one column family; all share one block cache."""
     _, families = Options.load_latest(str(TABLE_OPTIONS), cache=cache)
-    options: Options = families["encrypted" if encrypted else "default"]
+    section = "encrypted" if encrypted else "default"
+    options: Options = families[f"{section}-appended" if appended else section]
     options.set_write_buffer_size(min(file_bytes, budget.write_buffers_bytes // len(COLUMNS)))
     options.set_target_file_size_base(file_bytes)
     options.set_max_bytes_for_level_base(BASE_LEVEL_FILES * file_bytes)
@@ -290,11 +292,12 @@ class RocksItemStore:
 
     def _column_options(self, cache: Cache, file_bytes: int) -> dict[str, Options]:
         made = partial(family_options, cache, self._budget, file_bytes, encrypted=self._encrypted)
-        of_items, of_others = made(), made()
+        of_items, of_appended, of_others = made(), made(appended=True), made()
         # Most items that are read are not in the write buffer, and a filter spares its search.
         of_items.set_memtable_whole_key_filtering(True)
         of_items.set_memtable_prefix_bloom_ratio(BUFFER_FILTER_SHARE)
-        return {name: of_items if name == "items" else of_others for name in COLUMNS}
+        special = {"items": of_items, "log": of_appended, "changes": of_appended}
+        return {name: special.get(name, of_others) for name in COLUMNS}
 
     def _reader(self, column: Family) -> ColumnReader:
         on_slow = None if self._read_only else partial(self.backlog.note_slow_read, column)

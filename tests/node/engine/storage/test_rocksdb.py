@@ -6,20 +6,24 @@ import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from random import Random
 
 import pytest
 
+from stator_core.model.formats.log_format import entry_key
 from stator_node.engine.storage.rocks_cursor import WALK_ENTRIES
 from stator_node.engine.storage.rocksdb import (
     INFO_LOGS_IN_A_FILE,
     RocksItemStore,
     table_file_bytes,
 )
+from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.interfaces import FAMILIES, ItemStore, StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.storage.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 
 CRASHED_ENTRIES = 300
+HINT = "memtable_insert_with_hint_prefix_extractor"  # Encrypted keys need a longer prefix.
 
 
 @pytest.fixture
@@ -322,5 +326,31 @@ def test_an_encrypted_database_differs_in_no_other_option(store, tmp_path):
         {*max(it.path.glob("OPTIONS-*")).read_text().split()} for it in (store, encrypted)
     )
 
-    assert {each.partition("=")[0] for each in plain ^ other} == {"compression", "block_size"}
+    assert {each.partition("=")[0] for each in plain ^ other} == {"compression", "block_size", HINT}
     assert {"compression=kLZ4Compression", "memtable_whole_key_filtering=true"} <= plain
+
+
+@pytest.mark.parametrize("family", ["log", "changes"])
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_insert_hints_keep_partitions_in_order_among_range_deletions(tmp_path, family, encrypted):
+    """Some releases of RocksDB mixed up the hints of keys and those of range deletions."""
+    store = RocksItemStore(tmp_path / "rocksdb", encrypted=encrypted)
+    twin, chance, space = MemoryItemStore(), Random(1), ENCRYPTED if encrypted else b""
+    for index in range(1, 600):
+        partition, earlier = chance.randrange(5), chance.randrange(index)
+        first, old, new = (space + entry_key(partition, at) for at in (0, earlier, index))
+        for target in (store, twin):
+            target.write([(family, new, b"%d" % index), (family, old, None)], sync=False)
+        if index % 50 == 0:
+            assert store.offer_deletion(family, first, old)
+            twin.delete_range(family, first, old)
+    everything = family, b"", b"\xff" * 9
+    assert list(store.cursor(*everything)) == list(twin.cursor(*everything)) != []
+    store.close()
+
+    options = max((tmp_path / "rocksdb").glob("OPTIONS-*")).read_text()
+    own, usual = (
+        set(options.partition(f'[CFOptions "{name}"]')[2].partition("[CFOptions")[0].split())
+        for name in (family, "indexes")
+    )
+    assert own - usual == {f"{HINT}=rocksdb.CappedPrefix.{len(space) + 9}", f'"{family}"]'}
