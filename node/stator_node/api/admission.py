@@ -31,7 +31,7 @@ from typing import Final, Literal
 
 from stator_node import periodic
 from stator_node.api.arrivals import LARGE_BYTES, Arrivals
-from stator_node.api.weights import LIGHT, Load, Weight
+from stator_node.api.weights import LIGHT, PAGE, Load, Weight
 
 SPARE_BYTES_DEFAULT: Final = 384 * 1_048_576
 BEGUN_PER_TURN_MAX: Final = 512
@@ -70,11 +70,12 @@ class UnderWay:
     def __init__(self, load: Load) -> None:
         self.counted: set[object] = set()
         self.weights: dict[object, Weight] = {}  # of those that are not light
+        self.stuck: dict[object, int] = {}  # reads at a stall, with their part of `stuck_bytes`
         self._load = load
 
     def add(self, request: object, weight: Weight) -> None:
         self.counted.add(request)
-        if weight is not LIGHT:
+        if weight is not LIGHT and not (self.stuck and weight is PAGE):
             self.weights[request] = weight
             self._load.add(weight)
 
@@ -82,16 +83,24 @@ class UnderWay:
         self.counted.discard(request)
         if self.weights and (weight := self.weights.pop(request, None)) is not None:
             self._load.remove(weight)
+        if self.stuck:
+            self._load.stuck_bytes -= self.stuck.pop(request, 0)
 
     def note_stall(self) -> None:
-        """Count no request any more, nor a page that may come. What is in memory weighs on."""
+        """Count no request any more. Writes weigh on, and so do batches of reads.
+
+        Pages weigh nothing until the outage has ended, or those of other partitions would wait too.
+        """
         self.counted.clear()
         for request, weight in list(self.weights.items()):
-            if weight.answer_bytes and not weight.is_heavy:
-                self._load.remove(self.weights.pop(request))
-                if weight.held_bytes:
-                    self.weights[request] = held = Weight(weight.held_bytes)
-                    self._load.add(held)
+            if weight.answer_bytes and request not in self.stuck:
+                self.stuck[request] = weight.answer_bytes if weight.is_heavy else 0
+                self._load.stuck_bytes += self.stuck[request]
+                if not weight.is_heavy:
+                    self._load.remove(self.weights.pop(request))
+
+    def is_empty(self) -> bool:
+        return not (self.counted or self.weights or self.stuck)
 
 
 class Waiter:
@@ -284,7 +293,7 @@ class Admission:
         under_way = len(self._under_way.counted)
         for key, queue in tuple(queues.items()):
             under_way += len(queue.under_way.counted)
-            if not queue.waiting and not queue.under_way.counted and not queue.under_way.weights:
+            if not queue.waiting and queue.under_way.is_empty():
                 del queues[key]
         if begun >= BEGUN_PER_TURN_MAX:
             loop.call_soon(self._turn)

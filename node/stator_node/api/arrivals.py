@@ -42,10 +42,13 @@ class Arrivals:
         self._bytes_max = bytes_max
         self._claims: list[Claim] = []  # a heap of those that wait, and some released ones
 
-    def claim(self, size: int, granted: Callable[[], None]) -> Claim:
-        """Ask for room, and `release` it in any case. `granted` is called if it had to wait."""
+    def claim(self, size: int, granted: Callable[[], None], *, is_guess: bool = False) -> Claim:
+        """Ask for room, and `release` it in any case. `granted` is called if it had to wait.
+
+        A request whose size is a guess may be tiny, so no later one passes it.
+        """
         now = asyncio.get_running_loop().time()
-        claim = Claim(size, granted, now + size / BYTES_PER_SECOND)
+        claim = Claim(size, granted, now if is_guess else now + size / BYTES_PER_SECOND)
         if self.taken_bytes < self._bytes_max:  # Then nobody waits.
             self._take(claim)
         else:

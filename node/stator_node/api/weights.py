@@ -6,6 +6,7 @@ request is parsed. Most requests are light, and only their number is bounded.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from stator_core import limits
@@ -36,6 +37,7 @@ class Weight:
 
 LIGHT: Final = Weight(0)
 PAGE: Final = Weight(0, limits.PAGE_BYTES_MAX)
+COMPRESSED: Final = Weight(0)  # until it is inflated. It may turn out to be of either kind.
 
 
 class Load:
@@ -44,12 +46,20 @@ class Load:
     def __init__(self, bytes_max: int) -> None:
         self.medium_bytes = 0
         self.heavy_bytes = 0
+        self.stuck_bytes = 0  # of the heavy ones: answers that an outage holds up
+        self.idle_pages: Callable[[], int] = _none  # that wait for an index, and are not sent yet
         self._bytes_max = bytes_max
 
     def has_room(self, weight: Weight, is_first: bool = False) -> bool:
         """The first of a table and operation has twice the room, so that no other can block it."""
-        taken = self.heavy_bytes if weight.is_heavy else self.medium_bytes
-        return weight is LIGHT or taken < (2 * self._bytes_max if is_first else self._bytes_max)
+        if weight is LIGHT:
+            return True
+        most = 2 * self._bytes_max if is_first else self._bytes_max
+        if weight.is_heavy or weight is COMPRESSED:
+            if self.heavy_bytes - (self.stuck_bytes if is_first else 0) >= most:
+                return False
+        taken = 0 if weight.is_heavy else self.medium_bytes
+        return taken < most or taken - self.idle_pages() * PAGE.bytes < most
 
     def add(self, weight: Weight, times: int = 1) -> None:
         if weight.is_heavy:
@@ -100,3 +110,7 @@ def answer_bytes_max(operation: str, entries: int) -> int:
     is_transaction = "Transact" in operation
     most = limits.TRANSACTION_BYTES_MAX if is_transaction else limits.BATCH_GET_ANSWER_BYTES_MAX
     return min(most, entries * limits.ITEM_SIZE_BYTES_MAX)
+
+
+def _none() -> int:
+    return 0

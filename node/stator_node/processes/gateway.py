@@ -65,7 +65,8 @@ def cluster_router(
     """Let the features add to a cluster's gateway, and make its router."""
     view = calls.view
     if not role.settings.strict:  # `--strict` keeps stale reads, so that tests can meet them.
-        calls.recent = RecentKeys()
+        calls.recent = recent = RecentKeys()
+        role.idle_pages = lambda: recent.index_keys.waiting_queries
     calls.read_catalog = role.read_catalog or partial(as_pending, None)  # or it is in this process
     role.add_metrics(partial(_old_read_families, view))
     for feature in features.all:

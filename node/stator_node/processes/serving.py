@@ -84,6 +84,7 @@ async def serving(
         if not isinstance(settings, LocalSettings) or settings.zones > 1 or settings.preload:
             servers.grpc.load_services()
         role.queues.append(servers.http.admission)
+        servers.http.admission.load.idle_pages = role.idle_pages
         for ports in role.ports:
             stack.push_async_callback(ports.close, DRAIN_SECONDS)
             tls = None if servers.certificate is None else servers.certificate.context

@@ -143,6 +143,7 @@ class GatewayRole(Role):
         self.endpoints: dict[bytes, ExtraEndpoint] = {}  # further paths of the HTTP port
         self.ports: list[FurtherPorts] = []
         self.queues: list[RequestQueue] = []
+        self.idle_pages: Callable[[], int] = lambda: 0  # counts the Queries that wait for an index
         self.add_metrics(self._queue_families)
 
     def add_stage(self, name: str, stage: Stage) -> None:

@@ -222,6 +222,34 @@ async def test_pages_that_wait_for_an_election_let_further_ones_begin(pool):
     assert pool.begun_of("Stuck") == 250
 
 
+@on_pool(rate=1_000)
+async def test_during_an_outage_the_pages_of_other_partitions_do_not_wait(pool):
+    await pool.offer(2_000, 1, "Stuck", weight=PAGE)
+
+    assert pool.begun_of("Stuck") > UNDER_WAY_MAX
+
+
+@on_pool(rate=1_000)
+async def test_stuck_batches_of_reads_on_many_tables_hold_up_no_other_table(pool):
+    batch = Weight(0, 16 * MB)
+    for number in range(20):
+        waiter = Waiter(1, batch, lambda under_way: under_way.add(object(), batch), pytest.fail)
+        pool.admission.enqueue(("BatchGetItem", b"%d" % number, "http"), waiter)
+    await asyncio.sleep(1)
+    await pool.offer(20, 0.5, "Quiet", weight=batch)
+
+    assert pool.begun_of("Quiet") == 10
+
+
+@on_pool(rate=1_000)
+async def test_queries_that_wait_for_an_index_leave_their_room_to_others(pool):
+    pool.admission.load.idle_pages = lambda: pool.begun_of("Stuck")
+    for table in ["Stuck"] * 400 + ["Quiet"]:
+        pool.send(table, PAGE)
+
+    assert (len(pool.begun), pool.admission.waiting) == (401, 0)
+
+
 async def flooded(served, held, clients):
     """Return clients of which two have a request under way, and the others one that waits."""
     taken = [await served.connect() for _ in range(clients)]

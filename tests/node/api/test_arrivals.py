@@ -1,6 +1,7 @@
 """Large requests are read only when there is room for them, whichever way they come."""
 
 import asyncio
+import gzip
 from functools import partial
 
 import orjson
@@ -42,6 +43,17 @@ def test_a_small_claim_passes_large_ones_but_not_those_that_have_waited_long():
             await asyncio.sleep(0)
 
         assert (granted, room.taken_bytes, room.waiting) == (["old", "small", "large"], 0, 0)
+
+    virtual_time.run(main())
+
+
+def test_nobody_passes_a_request_whose_size_is_a_guess():
+    async def main():
+        room = Arrivals(1)
+        first = room.claim(MB, pytest.fail)
+        guess, later = room.claim(16 * MB, list, is_guess=True), room.claim(MB, pytest.fail)
+        room.release(first)
+        assert (room.taken_bytes, later.granted_at) == (guess.size, None)
 
     virtual_time.run(main())
 
@@ -104,6 +116,25 @@ def test_by_http_the_others_wait_unread_and_all_are_served():
 
             replies = await serve_flood(queues, held.pending, answers, light_request)
             assert {reply.status for reply in replies} == {200}
+
+    http_wire.run(main())
+
+
+def test_compressed_requests_weigh_what_they_inflate_to():
+    held, queues = http_wire.Held(), small_admission()
+    body = gzip.compress(orjson.dumps(WRITES))
+    request = http_wire.request("Query", body, content_encoding="gzip")
+
+    async def main():
+        async with http_wire.serving(http_wire.ScriptedExecutor(Query=held)) as served:
+            served.endpoint.admission = queues
+            clients = [await served.connect() for _ in range(CLIENTS)]
+            answers = asyncio.gather(*(client.ask(request) for client in clients))
+            await http_wire.until(lambda: (len(held.pending), queues.waiting) == (2, CLIENTS - 2))
+            for number in range(CLIENTS):
+                await http_wire.until(lambda number=number: len(held.pending) > number)
+                held.pending[number].resolve(b"{}")
+            assert {reply.status for reply in await answers} == {200}
 
     http_wire.run(main())
 

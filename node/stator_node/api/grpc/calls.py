@@ -90,6 +90,7 @@ class Call:
         self.request = b""
         self.held_bytes = 0
         self.claim: Claim | None = None  # of room for its request, until admission has that
+        self.claim_ends: asyncio.TimerHandle | None = None
         self.weight = LIGHT
         self.under_way: UnderWay | None = None  # where admission counts it, once it has begun
         self.queued_seconds = 0.0
@@ -181,7 +182,7 @@ class GrpcCalls:
         async with call.connection.receiving:
             await self.held.wait_for_room(call.connection)
             seconds = self._limits.stalled_seconds_max
-            timer = asyncio.get_running_loop().call_later(seconds, self._note_stalled, call, task)
+            timer = asyncio.get_running_loop().call_later(seconds, self.held.note_stalled, task)
             try:
                 request = await call.context.read()
             except asyncio.CancelledError as cancelled:
@@ -201,19 +202,24 @@ class GrpcCalls:
 
     async def _claim_room(self, call: Call) -> None:
         """Wait for room for the largest request, since gRPC does not tell this one's size."""
-        has_room = asyncio.Event()
-        call.claim = self.admission.arrivals.claim(self._limits.request_bytes_max, has_room.set)
+        await self.held.wait_for_room(call.connection)
+        has_room, limits = asyncio.Event(), self._limits
+        call.claim = self.admission.arrivals.claim(
+            limits.request_bytes_max, has_room.set, is_guess=True
+        )
         if call.claim.granted_at is None:
             await has_room.wait()
-
-    def _note_stalled(self, call: Call, task: asyncio.Task[Any]) -> None:
-        self._release_room(call)  # Stalled requests have a bound of their own.
-        self.held.note_stalled(task)
+        # A stalled request has a bound of its own.
+        loop = asyncio.get_running_loop()
+        call.claim_ends = loop.call_later(limits.stalled_seconds_max, self._release_room, call)
 
     def _release_room(self, call: Call) -> None:
         if call.claim is not None:
             self.admission.arrivals.release(call.claim)
             call.claim = None
+        if call.claim_ends is not None:
+            call.claim_ends.cancel()
+            call.claim_ends = None
 
     async def _admit(self, call: Call) -> None:
         """Return when the call may begin. Raises ThrottlingException."""

@@ -186,15 +186,20 @@ class HttpConnection(Responder):
             if received == len(data):
                 self._since = self._owner.tick  # A request began in this slice.
             elif parser.phase is Phase.BODY and self._claim is None:
-                self._claim_room(parser.body_bytes_expected())
+                self._claim_room(parser)
             self._count_held()
             self._govern_reading()
             if self._owner.held_bytes > self._owner.limits.held_bytes_max:
                 self._owner.make_room()
 
-    def _claim_room(self, body_bytes: int) -> None:
-        if body_bytes > LARGE_BYTES:
-            self._claim = self._owner.admission.arrivals.claim(body_bytes, self._work)
+    def _claim_room(self, parser: RequestParser) -> None:
+        arrivals, body_bytes = self._owner.admission.arrivals, parser.body_bytes_expected()
+        if body_bytes is None:
+            if parser.received_bytes > LARGE_BYTES:
+                most = self._owner.limits.body_bytes_max
+                self._claim = arrivals.claim(most, self._work, is_guess=True)
+        elif body_bytes > LARGE_BYTES:
+            self._claim = arrivals.claim(body_bytes, self._work)
 
     def _waits_for_room(self) -> bool:
         return self._claim is not None and self._claim.granted_at is None

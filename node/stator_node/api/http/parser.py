@@ -109,10 +109,10 @@ class RequestParser:
             self.received_bytes += len(data)
             self._check_unfinished()
 
-    def body_bytes_expected(self) -> int:
-        """Return the most bytes that the body which is being received can have."""
+    def body_bytes_expected(self) -> int | None:
+        """Return the length of the body that is being received, unless it comes in chunks."""
         length = self._headers.get(b"content-length")
-        return self._limits.body_bytes_max if length is None else int(length)
+        return None if length is None else int(length)
 
     def close(self) -> None:
         """Let go of llhttp, which refers back here. Nothing may be fed after that."""

@@ -24,6 +24,7 @@ from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.json_body import dynamodb_operations, error_body, parse_json
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers, split_target
+from stator_node.api.weights import LIGHT, weigh_json
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
 
@@ -77,6 +78,7 @@ class RequestReader:
         extra_endpoints: Mapping[bytes, ExtraEndpoint] | None = None,
         services: Services = lambda *_: None,
     ) -> None:
+        self.inflated = LIGHT  # the weight of the last compressed request
         self._services = services
         self._extra_endpoints = extra_endpoints or {}
         self._verify = verify
@@ -105,7 +107,9 @@ class RequestReader:
         encoding = headers.get(b"content-encoding")
         if encoding is not None or len(body) > VERIFY_FIRST_BODY_BYTES:
             caller = self._verify(method, url, headers, body)
+        if encoding is not None:
             body = self._decoded(body, encoding)
+            self.inflated = weigh_json(operation or "", body)
         document = parse_json(body, operation or "")
         if operation is None:
             raise UnknownOperationException
@@ -121,9 +125,7 @@ class RequestReader:
         """Return the operation that the headers name, or "" if they name none."""
         return self._operation_of.get(headers.get(b"x-amz-target", b""), "")
 
-    def _decoded(self, body: Body, encoding: bytes | None) -> Body:
-        if encoding is None:
-            return body
+    def _decoded(self, body: Body, encoding: bytes) -> Body:
         try:
             return inflate(body, encoding, self._limits.body_bytes_max)
         except InflatedTooLarge:

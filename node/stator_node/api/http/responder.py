@@ -40,7 +40,7 @@ from stator_node.api.http.response import (
 from stator_node.api.json_body import LONG_READ_BYTES, error_body
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Body, Headers
-from stator_node.api.weights import LIGHT, Weight, weigh_json
+from stator_node.api.weights import COMPRESSED, LIGHT, Weight, weigh_json
 from stator_node.interfaces import Executor, RefusalCallback, stranger_at
 from stator_node.pending import Pending, after_others
 from stator_node.telemetry.slow_requests import SLOW_REQUESTS, Begun
@@ -101,12 +101,12 @@ class Responder(asyncio.Protocol):
                 self._answer(replace(REFUSED, send_body=method != b"HEAD"))
                 return
         operation = server.reader.operation_in(headers)
-        weight = weigh_json(operation, body) if operation else LIGHT
+        weight = COMPRESSED if b"content-encoding" in headers else weigh_json(operation, body)
         under_way = server.admission.room("http", weight)
         if under_way is not None:
             self._begin(method, url, body, weight, under_way)
         elif not operation:  # A probe, or another service.
-            self._begin(method, url, body, weight, UnderWay(server.admission.load))
+            self._begin(method, url, body, LIGHT, UnderWay(server.admission.load))
         else:
             begin = partial(self._admitted, method, url, body, weight, SLOW_REQUESTS.now())
             self._busy = True
@@ -152,7 +152,7 @@ class Responder(asyncio.Protocol):
                 self._busy = True
                 self._request = operation, document, queued, began, slow.now()
                 self._under_way = under_way
-                under_way.add(result, weight)
+                under_way.add(result, server.reader.inflated if weight is COMPRESSED else weight)
                 result.listen(self._settle)
         except NotAnOperation as other:
             self._answer(other.answer)

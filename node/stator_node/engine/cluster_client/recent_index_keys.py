@@ -36,6 +36,7 @@ class RecentIndexKeys:
     """One per gateway. Times are monotonic seconds."""
 
     def __init__(self) -> None:
+        self.waiting_queries = 0
         self._keys: dict[bytes, ChangedKey] = {}
         self._notes: deque[tuple[float, bytes, int]] = deque()  # time, key and source
 
@@ -60,6 +61,13 @@ class RecentIndexKeys:
             if changed is not None and changed.changed_at > now - KEPT_SECONDS:
                 found.append(changed)
         return found
+
+    def count_query_until(self, ended: Pending[None]) -> None:
+        self.waiting_queries += 1
+        ended.listen(self._count_out)
+
+    def _count_out(self, _: Pending[None]) -> None:
+        self.waiting_queries -= 1
 
     def _forget(self, noted_at: float, key: bytes, source: int) -> None:
         changed = self._keys.get(key)

@@ -47,6 +47,7 @@ class IndexWaits:
             return None
         waits = [self._wait_of(key, table_identifier, prefix) for key in changed]
         ended = all_ended(waits)
+        recent.index_keys.count_query_until(ended)
         ended.listen(lambda _: self._route(recent, prefix, all(wait.value for wait in waits)))
         return ended
 

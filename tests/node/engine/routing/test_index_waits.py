@@ -206,7 +206,11 @@ async def test_writes_and_other_queries_wait_for_nothing_and_queries_share_one_w
         cluster.asked.clear()
 
         async with asyncio.timeout(3 * LAG_SECONDS):  # The other index holds nothing up.
-            assert await asyncio.gather(*(cluster.songs("jazz") for _ in range(9))) == [["a"]] * 9
+            waiting = asyncio.gather(*(cluster.songs("jazz") for _ in range(9)))
+            await asyncio.sleep(0)
+            assert cluster.partition_calls.recent.index_keys.waiting_queries == 9
+            assert await waiting == [["a"]] * 9
+        assert cluster.partition_calls.recent.index_keys.waiting_queries == 0
         assert await cluster.songs("jazz") == ["a"]
 
         assert cluster.asked == [AWAIT_INDEX, *[QUERY] * 10]
