@@ -29,7 +29,7 @@ def test_a_change_has_the_bytes_of_version_3():
         "03 03 00000001 00000001 6b 61 62 0000000000000007"
         "0000000000000005 0006 0000000000000003 0004"
     )
-    assert change_format.decode(key, stored) == (2, 3, b"k", b"a", b"b", 7)
+    assert change_format.decode(key, stored) == (2, 3, b"k", b"a", b"b", 7, None)
     assert change_format.own_write(key, stored) == (b"k", (5, 6), b"b", (3, 4))
 
 

@@ -288,6 +288,8 @@ def test_a_known_damaged_item_is_not_copied_though_its_replica_leads_again(files
             await asyncio.sleep(1)
             good.partitions[1].hand_over(lambda node_id: node_id == damaged.node_id)
             await cluster.until(lambda: damaged.partitions[1].may_write)
+            # As its process does. Otherwise the supervisor would keep handing it the lead.
+            damaged.node.host.problems.set(Cause.FILE_DAMAGED, "an item's checksum")
 
             await empty.start()
 
