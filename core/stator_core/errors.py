@@ -55,6 +55,16 @@ class DynamoDBError(Exception):
         """Return DynamoDB's name of the error without prefix, such as `ValidationException`."""
         return cls.__name__
 
+    def forget_frames(self) -> None:
+        """Free its request now. It holds the frames that it has passed, and they may hold it.
+
+        The collector would find that only after thousands of requests, however large they are.
+        """
+        error: BaseException | None = self
+        while error is not None:
+            error.__traceback__ = None
+            error = error.__context__
+
     def body(self) -> dict[str, Any]:
         """Return the JSON object on the wire."""
         body: dict[str, Any] = {"__type": self.prefix + self.name()}

@@ -313,6 +313,7 @@ class GrpcCalls:
             return await messages.write_long(answer)
 
     async def _refuse(self, call: Call, error: DynamoDBError) -> None:
+        error.forget_frames()
         bytes_max = _detail_bytes_max(call.metadata)
         code, text, details = grpc_errors.pack(error, call.operation.name, bytes_max)
         call.request = b""

@@ -339,6 +339,7 @@ class Stream:
     def _fail(self, call: Call, error: BaseException) -> None:
         body = FAILED
         if isinstance(error, DynamoDBError):
+            error.forget_frames()
             try:
                 body = error_body(error)
             except TypeError as unwritable:  # a member that is no JSON

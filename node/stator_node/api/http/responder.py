@@ -223,6 +223,7 @@ class Responder(asyncio.Protocol):
 
     def _fail(self, error: BaseException, operation: str) -> None:
         if isinstance(error, DynamoDBError):
+            error.forget_frames()
             try:
                 self._answer(Answer(error.http_status, error_body(error)))
                 return

@@ -122,8 +122,11 @@ class StatementOperations:
         operation, _, take = step
         try:
             answer = self._run(take(found.result()), caller, later)
-        except Exception as error:  # noqa: BLE001  # The listener reports it.
-            later.fail(as_reported(operation, error) if isinstance(error, DynamoDBError) else error)
+        except DynamoDBError as error:
+            error.forget_frames()
+            later.fail(as_reported(operation, error))
+        except Exception as bug:  # noqa: BLE001  # The listener reports it.
+            later.fail(bug)
         else:
             if isinstance(answer, bytes):
                 later.resolve(answer)
@@ -148,6 +151,7 @@ class StatementOperations:
             try:
                 found = self._execute(request.operation, request.body, caller)
             except DynamoDBError as error:
+                error.forget_frames()
                 errors.append(error)
                 batch.fail(request, error)
                 continue

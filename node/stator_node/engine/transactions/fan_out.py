@@ -74,6 +74,7 @@ async def send_parts[T](
             try:
                 answers.append((part, await answer))
             except DynamoDBError as error:
+                error.forget_frames()
                 answers.append((part, error))
             except Scattered:
                 scattered += part
