@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
+import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -80,7 +81,10 @@ def prometheus(jobs: list[Object], folder: Path) -> Iterator[Ask]:
 
     def answers() -> bool:
         with contextlib.suppress(OSError):
-            return bool(ask("vector(1)"))
+            try:
+                return bool(ask("vector(1)"))
+            except urllib.error.HTTPError as not_ready:
+                not_ready.close()
         return False
 
     words = [f"--config.file={folder}/prometheus.json", f"--storage.tsdb.path={folder}/data"]
