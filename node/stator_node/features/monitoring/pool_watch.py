@@ -24,7 +24,7 @@ class PoolWatch:
     def present(self) -> list[tuple[str, str]]:
         before, self._silent = self._silent, self._silent_nodes()
         for node_id in sorted(self._silent.keys() - before.keys()):
-            logger.warning("%s does not answer", self._silent[node_id])
+            logger.info("%s does not answer", self._silent[node_id])
         for node_id in sorted(before.keys() - self._silent.keys()):
             if self._is_expected(node_id):
                 logger.info("%s answers again", before[node_id])
