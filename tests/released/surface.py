@@ -302,6 +302,8 @@ def _is_served(connection, model, name):
         headers["Content-Type"] = "application/x-www-form-urlencoded"
         body = f"Action={name}&Version={model.api_version}"
     answer = connection.send(method, path, body.encode(), headers)
+    if answer.status == 200:  # A listing of callers names the errors of earlier requests.
+        return True
     return not re.search("UnknownOperation|InvalidAction", f"{answer.headers} {answer.text}")
 
 
