@@ -38,8 +38,11 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 	$(BIN)/python benchmarks/headline.py --quick
 
-bench-overload: setup ## answers and refusals at twice the maximum throughput, in two minutes
+bench-overload: setup compiled ## answers and refusals at twice the maximum throughput, in two minutes
 	$(BIN)/python benchmarks/overload.py $(OPTIONS)
+
+bench-large-batches: setup ## a gateway's memory under 100 batches of 10 MB, in three minutes
+	$(BIN)/python benchmarks/large_batches.py $(OPTIONS)
 
 bench-interfaces: setup compiled $(GO_LOAD) ## HTTP, gRPC and the Python client, with their aims, in six minutes; needs Go (OPTIONS="--operations GetItem --items small")
 	PYTHONPATH=benchmarks $(BIN)/python -m interfaces --tree .compiled $(OPTIONS)

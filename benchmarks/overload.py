@@ -1,10 +1,10 @@
 """`make bench-overload`: what a server does when it is asked twice as much as it can serve.
 
-Puts of 1 KB. The greatest rate is that of many clients in a closed loop. After it,
-requests are due at twice that rate whatever the server does, over as many connections as it takes,
-up to nearly all that a gateway allows.
-Meanwhile boto3 puts to the same table, with its usual retries. The figures are of the time after
-the overload has begun.
+Puts of 1 KB, with production's features. The greatest rate is that of many clients in a closed
+loop, before and after the overload. In between, requests are due at twice the first of those rates
+whatever the server does, over as many connections as it takes, up to nearly all that a gateway
+allows. Meanwhile boto3 puts to the same table, with its usual retries. The figures are of the time
+after the queue has filled.
 """
 
 from __future__ import annotations
@@ -14,38 +14,40 @@ import contextlib
 import os
 import signal
 import statistics
-import tempfile
+import sys
 import time
 from collections import deque
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import boto3
 from botocore.exceptions import ClientError
 
+import against
 from cluster_events import TABLE, Zones
 from harness.clusters import stator_single, stator_zones, storage_pid
+from harness.commits import COMPILED
+from harness.comparison import Run
 from harness.load import NANOSECONDS, RECEIVE_BYTES, Connections, Outcome, is_complete
 from harness.processor_time import children_of
 from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server
-from harness.workloads import create_table, put_item, requests_of
+from harness.workloads import ITEMS, changing_puts, put_item
 from pages.performance_page import overload_table
 from stator_node import open_files
 
-CLIENTS = 512  # with 64 the groups of writes are small, and the rate a third lower
+CLIENTS = 1_000  # as many as a gateway has under way; with fewer, groups of writes are smaller
 CONNECTIONS = 9_900  # a gateway takes 10,000
 FREEZE_SECONDS = 8.0
 BOTO3_THREADS = 4
 TURN_SECONDS = 0.002  # the generator sends and receives in turns: it shares the processors
 MEGABYTE = 1_000_000
-# Write buffers so small that they are full before memory is measured.
-MEMORY_OF_ONE, MEMORY_OF_ZONES = "256Mi", "768Mi"
-CASES = {  # the server, its memory, and whether it loses a zone
-    "one process": (stator_single, MEMORY_OF_ONE, False),
-    "three zones": (stator_zones, MEMORY_OF_ZONES, False),
-    "with a zone lost": (stator_zones, MEMORY_OF_ZONES, True),
+GREATEST_SECONDS = 0.8  # of the overload's period, before it and after it
+CASES = {  # the server, and whether it loses a zone
+    "one process": (stator_single, False),
+    "three zones": (stator_zones, False),
+    "with a zone lost": (stator_zones, True),
 }
 
 
@@ -112,16 +114,13 @@ class Overload(Connections):
 def figures(seconds: float = 10.0, cases: Iterable[str] = CASES) -> dict[str, dict[str, float]]:
     found = {}
     for shown in cases:
-        make_server, memory, loses_zone = CASES[shown]
-        server = make_server()
-        server.words = [*server.words, "--memory", memory]
-        with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-            stack.callback(server.stop)
-            server.start(Path(folder))
-            create_table(server.port, SIGNER, TABLE)
+        kind, loses_zone = CASES[shown]
+        run = Run(CLIENTS, 1, seconds, ITEMS, None, None)
+        with run.stack:
+            server, user = against.filled(run, COMPILED, sys.executable, kind, True, 1)
             if loses_zone:
-                stack.callback(os.kill, freeze_a_follower(Zones(server)), signal.SIGCONT)
-            found[shown] = measure(server, seconds)
+                run.stack.callback(os.kill, freeze_a_follower(Zones(server)), signal.SIGCONT)
+            found[shown] = measure(server, changing_puts(TABLE, user), seconds)
     return found
 
 
@@ -133,10 +132,9 @@ def freeze_a_follower(zones: Zones) -> int:
     return pid
 
 
-def measure(server: Server, seconds: float) -> dict[str, float]:
-    puts = requests_of(put_item, SIGNER)
-    rates = closed_loop_rates(server, puts)
-    rate = 2 * statistics.median(rates)
+def measure(server: Server, puts: Sequence[bytes], seconds: float) -> dict[str, float]:
+    before = closed_loop_rate(server, puts, GREATEST_SECONDS * seconds)
+    rate = 2 * before
     with ProcessPoolExecutor(1) as other:
         other.submit(boto3_puts, server.port, 0).result()  # before there are sockets to inherit
         with contextlib.closing(Overload(server.port)) as load:
@@ -147,17 +145,17 @@ def measure(server: Server, seconds: float) -> dict[str, float]:
             late = megabytes_of(server)
             errors = filling.errors + full.errors + load.finish()
         calls, failed = retried.result()
+    after = closed_loop_rate(server, puts, GREATEST_SECONDS * seconds)
     elections = sum(term - terms.get(it, term) for it, term in terms_of(server).items())
     if errors or elections:
         raise SystemExit(f"the overload caused {errors} errors and {elections} elections")
     served = Outcome(seconds, sorted(full.served), 0, None)
-    refused = replace(served, latencies=sorted(full.refused))
     return {
-        "greatest_rate": rate / 2,
+        "greatest_rate": (before + after) / 2,
         "sent": full.sent / seconds,
         "served": served.operations_per_second,
         **{f"answer_p{each}": served.percentile_ms(each) for each in (50, 99)},
-        **{f"refusal_p{each}": refused.percentile_ms(each) for each in (50, 99)},
+        "refused": len(full.refused) / seconds,
         "early_megabytes": early,
         "late_megabytes": late,
         "boto3_calls": len(calls),
@@ -189,10 +187,10 @@ def boto3_puts(port: int, seconds: float) -> tuple[list[float], int]:
     return calls, len(failures)
 
 
-def closed_loop_rates(server: Server, requests: Sequence[bytes]) -> list[float]:
+def closed_loop_rate(server: Server, requests: Sequence[bytes], seconds: float) -> float:
     with contextlib.closing(Connections(server.port, CLIENTS)) as opened:
-        opened.run(requests, 0.3)
-        return [opened.run(requests, 0.7).operations_per_second for _ in range(3)]
+        opened.run(requests, seconds / 4)
+        return opened.run(requests, seconds).operations_per_second
 
 
 def terms_of(server: Server) -> dict[int, int]:

@@ -33,10 +33,12 @@ import cluster_events
 import fixture
 import headline
 import headline_cases
+import large_batches
 import latencies
 import moves
 import overload
 import own_writes
+import request_costs
 import write_pages
 import ycsb
 from bill import measuring
@@ -123,10 +125,14 @@ def origin_now(is_smoke: bool) -> dict[str, Any]:
 
 def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
     megabytes = sizes["megabytes"]
+    cases = headline.CASES | {
+        "release": request_costs.over_the_release,
+        "cold": request_costs.cold_gets,
+    }
     shown = [name for names in RATIOS.values() for name in names if name != "speed"]
     return {
         "speed": speed,
-        **{name: partial(ratios, headline.CASES[name]) for name in shown},
+        **{name: partial(ratios, cases[name]) for name in shown},
         "builds": partial(ratios, builds.compiled_over_interpreted),
         "bill": lambda _: bill(measuring.SMOKE if sizes is SMOKE else measuring.WHOLE),
         "latencies": latencies.figures,
@@ -134,6 +140,7 @@ def parts_of(sizes: dict[str, Any] = WHOLE) -> dict[str, Part]:
         "ycsb": ycsb.figures,
         "overload": lambda run: overload.figures(7 * run.seconds),
         "own-writes": own_writes.figures,
+        "large-batches": lambda _: large_batches.figures(3 if sizes is SMOKE else 100),
         "failover": failover,
         "fixture": lambda run: fixture.figures(run.rounds),
         "lost-volume": lambda _: moves.figures(megabytes),

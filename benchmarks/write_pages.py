@@ -16,17 +16,12 @@ from bill.sizing import EXAMPLE, sized
 from pages import bill_tables, copy_times, interface_tables
 from pages.account import account, headlines
 from pages.performance_page import Figures, builds_table, origin_of, page
-from pages.shapes_table import shapes_table
-from pages.soak_table import soak_table
 from pages.speed_picture import picture
-from shapes.figures import read as read_shapes
-from soak.verdict import results_in
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"
 BUILDS, BILL = "docs/production/compiled-build.md", "docs/production/bill.md"
 SMALL_POOL = "docs/production/small-pool.md"
-SHAPES, SOAKS = "docs/shapes.json", "docs/soak.json"
 
 
 def main() -> None:
@@ -39,13 +34,10 @@ def main() -> None:
 
 def write(figures: Figures, folder: Path) -> None:
     parts = (f"{json.dumps(name)}: {json.dumps(part)}" for name, part in figures.items())
-    shapes, soaks = shapes_table(read_shapes(ROOT / SHAPES)), soak_table(results_in(ROOT / SOAKS))
     interfaces = interface_tables.of_page(figures["interfaces"])
     texts = {
         FIGURES: "{\n" + ",\n".join(parts) + "\n}\n",
-        "docs/performance.md": page(
-            figures, account=account(figures), shapes=shapes, soaks=soaks, **interfaces
-        ),
+        "docs/performance.md": page(figures, account=account(figures), **interfaces),
         "docs/performance.svg": picture(figures["speed"]["servers"], figures["origin"]["clients"]),
         README: with_blocks(README, {"headlines": headlines(figures)}),
         SIZING: with_blocks(SIZING, sizing(figures)),

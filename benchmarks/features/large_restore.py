@@ -245,11 +245,16 @@ class Filling:
     def __init__(self, server: Server, case: Case, target: str) -> None:
         self._server, self._case, self._target = server, case, target
         self.items = 0
+        self._import_arn = ""
         self.is_done()
 
     def is_done(self) -> bool:
         """The first call begins it."""
-        if self._case.is_import:
+        if self._import_arn:  # Its token is forgotten at its end.
+            described = call(self._server, "DescribeImport", ImportArn=self._import_arn)
+            shown = described["ImportTableDescription"]
+            status, self.items = shown["ImportStatus"], shown.get("ImportedItemCount", 0)
+        elif self._case.is_import:
             created = {
                 "TableName": self._target,
                 "BillingMode": "PAY_PER_REQUEST",
@@ -265,7 +270,7 @@ class Filling:
                 InputCompressionType="GZIP",
                 TableCreationParameters=created,
             )["ImportTableDescription"]
-            status, self.items = shown["ImportStatus"], shown.get("ImportedItemCount", 0)
+            status, self._import_arn = "IN_PROGRESS", shown["ImportArn"]
         else:
             names = {"TargetTableName": self._target, "ClientToken": self._target}
             asked = {"SourceTableName": "source", "UseLatestRestorableTime": True}

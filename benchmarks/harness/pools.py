@@ -24,6 +24,7 @@ from harness.servers import STATOR, Server, free_port
 from stator_operator.certificates import x509
 
 FIRST_ZONE = "zone-1"
+INIT_TRIES = 4
 CERTIFICATE_SECONDS = 86_400
 PACKET_HEADER_BYTES = 52  # of IPv4, and of TCP with timestamps
 PACKET_PAYLOAD_BYTES = 1_448  # in Ethernet's 1,500. Loopback's packets are larger.
@@ -43,6 +44,8 @@ class Pool:
     parent: Path
     stack: ExitStack
     command: Sequence[str] = (str(STATOR),)
+    enforces_units: bool = True
+    of_gateways: Sequence[str] = ()  # flags
     pods: list[Pod] = field(default_factory=list)
     gateways: dict[Pod, Server] = field(default_factory=dict)
     _sent: dict[tuple[Pod, Pod, str, str], int] = field(default_factory=dict)  # by connection
@@ -59,7 +62,8 @@ class Pool:
         parent = self.parent
         ports, supervisor = [free_port() for _ in nodes], free_port()
         seeds = ",".join(f"127.0.0.1:{port}" for port in ports)
-        of_all = ["--cluster-id=benchmark", f"--seeds={seeds}", "--enforce-capacity", *_tls(parent)]
+        of_all = ["--cluster-id=benchmark", f"--seeds={seeds}", *_tls(parent)]
+        of_all += ["--enforce-capacity"] if self.enforces_units else []
         of_disks = [*of_all, f"--archive=file://{parent}/archive", _key(parent, "archive-keys")]
         of_disks.append(_key(parent, "encryption-key"))
         for number, (zone, *flags) in enumerate(nodes):
@@ -69,7 +73,7 @@ class Pool:
 
         pool_key = _key(parent, "pool-key")
         words = [*self.command, "gateway", *of_all, pool_key, "--access-keys={FOLDER}/access-keys"]
-        words += ["--port={PORT}", "--grpc-port={GRPC_PORT}"]
+        words += ["--port={PORT}", "--grpc-port={GRPC_PORT}", *self.of_gateways]
         words.append(f"--supervisor=127.0.0.1:{supervisor}")
         for number, zone in enumerate(gateways):
             gateway = Server(f"gateway-{number}", "", [*words, f"--zone={zone}"], STATOR)
@@ -86,7 +90,10 @@ class Pool:
     def _init(self, *flags: str) -> None:
         """Give the pool its birth. A commit without that command exits with 2, and needs none."""
         words = [*self.command, "cluster", "init", *flags]
-        done = subprocess.run(words, capture_output=True, text=True, check=False)
+        for _ in range(INIT_TRIES):  # On a busy machine the nodes take long to listen.
+            done = subprocess.run(words, capture_output=True, text=True, check=False)
+            if "no storage node answers" not in done.stderr:
+                break
         assert done.returncode == 0 or "invalid choice: 'init'" in done.stderr, done.stderr
 
     def _start(self, role: str, zone: str, *flags: str) -> None:

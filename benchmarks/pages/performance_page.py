@@ -22,6 +22,7 @@ RATIOS = {  # the parts of the run whose lines each table has
         "global",
         "cache",
     ),
+    "requests": ("release", "cold"),
     "unsynced": ("no-sync",),
 }
 REQUESTS = {"put": "synced write", "get": "strong read"}
@@ -40,7 +41,7 @@ OVERLOAD_RATES = {
 }
 OVERLOAD = {
     "answers: p50; p99 ms": ("answer_p50", "answer_p99"),
-    "refusals: p50; p99 ms": ("refusal_p50", "refusal_p99"),
+    "refusals a second": ("refused",),
     "memory at the start; at the end, MB": ("early_megabytes", "late_megabytes"),
     "boto3's calls; failed after all retries": ("boto3_calls", "boto3_failed"),
     "boto3's p50 ms": ("boto3_p50",),
@@ -62,6 +63,7 @@ def page(figures: Figures, **texts: str) -> str:
         ycsb=ycsb_table(figures["ycsb"]),
         overload=overload_table(figures["overload"], with_rates=False),
         own_writes=own_writes_text(figures["own-writes"]),
+        large_batches=large_batches_table(figures["large-batches"]),
         kills=len(failovers),
         failover=f"{statistics.median(failovers):.1f}",
         longest_failover=f"{max(failovers):.1f}",
@@ -152,6 +154,14 @@ def own_writes_text(cases: Figures) -> str:
         f"{milliseconds(case['p50'])} ms."
         for name, case in cases.items()
     )
+
+
+def large_batches_table(ways: Figures) -> str:
+    rows = [
+        [name, *(whole(found[key]) for key in ("requested", "peak", "seconds", "refusals"))]
+        for name, found in ways.items()
+    ]
+    return text_table(("", "requested MiB", "peak MiB", "seconds", "refusals"), rows)
 
 
 def copies_table(figures: Figures) -> str:

@@ -12,13 +12,12 @@ import traceback
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness.commits import RELEASE, git
+from harness.commits import RELEASE
 from shapes import (
     caches,
     checks,
     crowds,
     deletions,
-    figures,
     indexes,
     large_items,
     long_iterations,
@@ -67,7 +66,6 @@ def parse() -> argparse.Namespace:
     add("--released", action="store_true", help=f"release {RELEASE} writes the data first")
     add("--commit", help="measure this commit instead of the working tree")
     add("--scale", type=float, default=1.0, help="multiply the sizes by this, such as 0.1")
-    add("--json", type=Path, metavar="FILE", help="merge the figures into this file")
     add("--folder", type=Path, help="where data directories are made; not on a tmpfs")
     options = parser.parse_args()
     if unknown := [name for name in options.shapes if name not in SHAPES]:
@@ -82,7 +80,7 @@ def print_row(shape: str, zones: str, value: str, aim: str, verdict: str, what: 
 
 
 def measure(name: str, zones: int, options: argparse.Namespace) -> bool:
-    """Print and keep the figures of one shape. Returns whether all reached their aims."""
+    """Print the figures of one shape. Returns whether all reached their aims."""
     found = []
     with contextlib.ExitStack() as stack:
         scratch = tempfile.TemporaryDirectory(prefix="stator-shapes-", dir=options.folder)
@@ -100,9 +98,6 @@ def measure(name: str, zones: int, options: argparse.Namespace) -> bool:
                 print(log.read_text(errors="replace")[-2000:], file=sys.stderr)
             print_row(name, str(zones), "", "", "FAILED", repr(error))
             return False
-    if options.json and found:
-        commit = git("rev-parse", "--short=8", options.commit or "HEAD").decode().strip()
-        figures.keep(options.json, name, run.setup, commit, found)
     return not any(each.is_missed for each in found)
 
 

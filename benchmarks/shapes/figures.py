@@ -1,11 +1,8 @@
-"""A measured figure with its aim, and the file that keeps figures between runs."""
+"""A measured figure with its aim."""
 
 from __future__ import annotations
 
-import json
-from dataclasses import asdict, dataclass
-from pathlib import Path
-from typing import Any
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
@@ -30,17 +27,3 @@ class Figure:
         if self.aim is None:
             return ""
         return f"{'≥' if self.is_more_better else '≤'} {self.aim:,g} {self.unit}".strip()
-
-
-def read(path: Path) -> dict[str, dict[str, Any]]:
-    """The kept measurements by shape and setup. Each has a `commit` and its `figures`."""
-    return json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
-
-
-def keep(path: Path, shape: str, setup: str, commit: str, figures: list[Figure]) -> None:
-    """Replace the figures of one shape in one setup, and leave the file's others."""
-    kept = read(path)
-    members = [asdict(each) | {"value": round(each.value, 4)} for each in figures]
-    kept.setdefault(shape, {})[setup] = {"commit": commit, "figures": members}
-    lines = (f"{json.dumps(name)}: {json.dumps(setups)}" for name, setups in kept.items())
-    path.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")

@@ -32,12 +32,6 @@ class Run:
     commit: str | None = None
     scale: float = 1.0
 
-    @property
-    def setup(self) -> str:
-        words = ["one process" if self.zones == 1 else "three zones"]
-        words += ["encrypted"] * self.is_encrypted + ["upgraded"] * self.is_released
-        return ", ".join([*words, self.commit] if self.commit else words)
-
     def scaled(self, size: int, least: int = 1) -> int:
         return max(least, round(size * self.scale))
 

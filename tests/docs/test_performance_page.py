@@ -146,4 +146,13 @@ def test_the_page_says_how_to_run_every_benchmark_that_it_lacks() -> None:
     targets = set(re.findall(r"^bench-([a-z-]+)(?<!quick):", rules, re.MULTILINE))
     named = set(re.findall(r"`make bench-([a-z-]+)", text_of(PAGE)))
 
-    assert named == targets - {"all", "list", "smoke", "parts", "pages", "overload", "fixture"}
+    assert named == targets - {
+        "all",
+        "list",
+        "smoke",
+        "parts",
+        "pages",
+        "overload",
+        "large-batches",
+        "fixture",
+    }
