@@ -42,7 +42,7 @@ bench-overload: setup compiled ## answers and refusals at twice the maximum thro
 	$(BIN)/python benchmarks/overload.py $(OPTIONS)
 
 bench-large-batches: setup ## a gateway's memory under 100 batches of 10 MB, in three minutes
-	$(BIN)/python benchmarks/large_batches.py $(OPTIONS)
+	PYTHONPATH=benchmarks $(BIN)/python -m features.large_batches $(OPTIONS)
 
 bench-interfaces: setup compiled $(GO_LOAD) ## HTTP, gRPC and the Python client, with their aims, in six minutes; needs Go (OPTIONS="--operations GetItem --items small")
 	PYTHONPATH=benchmarks $(BIN)/python -m interfaces --tree .compiled $(OPTIONS)

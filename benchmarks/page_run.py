@@ -33,16 +33,14 @@ import cluster_events
 import fixture
 import headline
 import headline_cases
-import large_batches
 import latencies
 import moves
 import overload
 import own_writes
-import request_costs
 import write_pages
 import ycsb
 from bill import measuring
-from features import large_restore
+from features import large_batches, large_restore, request_costs
 from harness.clusters import Etcd
 from harness.commits import COMPILED, PACKAGES, git
 from harness.comparison import Line, Run

@@ -35,16 +35,18 @@ def over_the_release(run: Run) -> Iterator[Line]:
                 rounds = against.compare(sides[::step], TURNS_OF_A_ROUND * run.seconds)
                 found += [measured.in_all for measured in rounds]
     for name, shown in REQUESTS.items():
-        yield of_pairs(f"CPU time of a {shown}, over 0.5.0's", "", pairs[name], "{:,.1f} µs")
+        case_name = f"CPU time of a {shown}, over the latest release's"
+        yield of_pairs(case_name, "", pairs[name], "{:,.1f} µs")
 
 
 def cold_gets(run: Run) -> Iterator[Line]:
-    lengths = QUICK._replace(rounds=run.rounds, turn=run.seconds)
+    """Warm and cold turns alternate, because a machine's speed drifts."""
+    lengths = QUICK._replace(rounds=1, turn=run.seconds)
     scratch = Path(run.stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
     (files := scratch / "files").mkdir()
     disk = DiskRun(ZONES, lengths, COMPILED, Volume(scratch), scratch, scratch / "loaded")
     run.stack.callback(disk.stop)
     disk.load(Files(Table.of(run.items), files))
-    warm, cold = disk.greatest_rates(disk.table.strong_get)
-    pairs = list(zip(cold, warm, strict=True))
+    rounds = (disk.greatest_rates(disk.table.strong_get) for _ in range(run.rounds))
+    pairs = [(cold, warm) for (warm,), (cold,) in rounds]
     yield of_pairs("strong gets from the disk, compared with warm ones", "", pairs, "{:,.0f}/s")
