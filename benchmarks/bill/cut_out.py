@@ -44,6 +44,7 @@ SMALL_CACHE = "--memory=160Mi"  # The block cache then has 8 MiB.
 UNITS = 700  # of each table. More would split it.
 CONNECTIONS = 192
 TRIES = 3
+GUARDING_SECONDS = 4.0  # A table's mark takes about one.
 DROP_SECONDS = 0.5
 LIKE_A_LARGE_POOL = Path(__file__).with_name("like_a_large_pool.py")
 
@@ -77,7 +78,7 @@ class CutOut:
         zones.wait("all nodes", lambda: len(zones.ask("status")["nodes"]) == 1 + 2 * PEERS)
         for name in NAMES:
             create_table(pool.gateway.port, SIGNER, name, units=UNITS)
-        self._user = access.user(pool.gateway, "keys", NAMES)
+        self._user = access.user(pool.gateway, "tables", NAMES)
         self._chance = random.Random(SEED)
         self._waits: dict[Path, int] = {}  # of each thread that the measured pod has had
         self.names = self._spread_names()
@@ -87,6 +88,12 @@ class CutOut:
         signed = [SIGNER.request(*each) for each in in_turn]
         if calls.send(self.pool.gateway, signed, clients=4).cancelled:
             raise SystemExit("a table was not filled, because its writes were throttled")
+
+    def guard_tables(self, tables: Sequence[Table]) -> None:
+        """Ask under a policy on keys from now on. Links then compress these tables no more."""
+        self._user = access.user(self.pool.gateway, "keys", NAMES)
+        gateways = list(self.pool.gateways)
+        self.run(Turn(Table.read, tables, gateways, 200), self.traffic, 1, GUARDING_SECONDS)
 
     def place_leaders(self) -> None:
         self._zones.wait("the leaders' places", self._move_leaders)

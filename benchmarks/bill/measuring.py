@@ -86,19 +86,27 @@ class Measurement:
         cut.place_leaders()
         for _ in range(3):
             self._rest("rest, all zones", lambda: cut.work() | cut.traffic())
-        traffic = self._found["traffic"] = {"rest": self._found["rest, all zones"]}
         gateways = cut.own_gateway, cut.other_gateway, cut.lost_gateway
         writes = Turn(Table.write, tables[:PEERS], gateways, PEERS * PARTITION_WRITES)
-        traffic["reads"] = cut.run(Turn(Table.read, tables, gateways, 1_000), cut.traffic, 0.5, 2)
-        # The warm-ups fill the histories of compressed links, and train their dictionaries.
-        traffic["realistic"] = cut.run(writes, cut.traffic, 0.5 * seconds, seconds)
-        light = writes._replace(tables=tables, rate=len(tables) * LIGHT_WRITES)
-        traffic["light"] = cut.run(light, cut.traffic, 0.6 * seconds, 0.5 * seconds)
+        compressed = self._found["compressed traffic"] = self._traffic(writes)
         cut.fill(others := [Table(name, RANDOM_ITEMS, random_item) for name in cut.names[:PEERS]])
-        writes = writes._replace(tables=others)
+        of_others = writes._replace(tables=others)
         # A stream needs up to 140 frames to replace the dictionary of the other items.
-        cut.run(writes._replace(rate=3 * writes.rate), cut.traffic, 1, seconds / 2)
-        traffic["random"] = cut.run(writes, cut.traffic, 0.2 * seconds, seconds / 2)
+        cut.run(of_others._replace(rate=3 * writes.rate), cut.traffic, 1, seconds / 2)
+        compressed["random"] = cut.run(of_others, cut.traffic, 0.2 * seconds, seconds / 2)
+        cut.guard_tables(tables)
+        self._found["traffic"] = self._traffic(writes)
+
+    def _traffic(self, writes: Turn) -> Figures:
+        """The warm-ups fill the histories of compressed links, and train their dictionaries."""
+        cut, tables, seconds = self.cut_out, self._tables, self._length.seconds
+        light = writes._replace(tables=tables, rate=len(tables) * LIGHT_WRITES)
+        return {
+            "rest": self._found["rest, all zones"],
+            "reads": cut.run(Turn(Table.read, tables, writes.gateways, 1_000), cut.traffic, 0.5, 2),
+            "realistic": cut.run(writes, cut.traffic, 0.5 * seconds, seconds),
+            "light": cut.run(light, cut.traffic, 0.6 * seconds, 0.5 * seconds),
+        }
 
     def with_a_zone_lost(self) -> Iterator[str]:
         cut, tables = self.cut_out, self._tables

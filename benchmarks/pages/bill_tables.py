@@ -48,6 +48,7 @@ def of_method(measured: Figures) -> dict[str, str]:
 
 def loads(measured: Figures) -> str:
     unscrubbed = measured | {"stored item": measured["stored item"] | {"scrub_microseconds": 0}}
+    compressed = measured | {"traffic": measured["compressed traffic"]}
 
     def column(load: Load) -> dict[str, str]:
         pool, dollars = sized(measured, load), total(of_stator(measured, load))
@@ -59,6 +60,7 @@ def loads(measured: Figures) -> str:
             "**Stator, $ a month**": f"**{whole(dollars)}**",
             "the hourly scrubs' part of that": whole(dollars - total(of_stator(unscrubbed, load))),
             "with an RPO of two seconds, not five": whole(total(of_stator(measured, load, 2))),
+            "without a policy on keys or attributes": whole(total(of_stator(compressed, load))),
             **{name: whole(total(of(load))) for name, of in DYNAMODB.items()},
             "Stator over provisioned": f"{dollars / total(charges.provisioned(load)):.2f}",
         }
@@ -147,6 +149,7 @@ def _costs(measured: Figures) -> dict[str, float]:
     _, storage, gateways = pool = sized(measured, EXAMPLE)
     write, read = request_milliseconds(pool)
     sent = traffic.of_pool(measured["traffic"], pool)
+    compressed = measured["compressed traffic"]
     archived = archive.of_pool(measured, pool, INTERVAL_SECONDS_MAX)
     periodic = (sent.reports + sent.pings) / EXAMPLE.writes
     reads, writes = disk_operations(measured, pool)
@@ -161,8 +164,10 @@ def _costs(measured: Figures) -> dict[str, float]:
         "syncs that reach the disk, with its peers'": 100 * of_a_write("disk_flushes"),
         "packets of all pods and the client": 100 * of_a_write("packets"),
         "bytes between zones for a write": sent.writes / EXAMPLE.writes + periodic,
-        "the same with random items": traffic.for_a_request(measured["traffic"], "random")
+        "the same without a policy on keys": traffic.of_pool(compressed, pool).writes
+        / EXAMPLE.writes
         + periodic,
+        "and then with random items": traffic.for_a_request(compressed, "random") + periodic,
         "the reports among them": sent.reports / EXAMPLE.writes,
         "the pings among them": sent.pings / EXAMPLE.writes,
         "a volume's reads a second": reads,
