@@ -12,6 +12,9 @@ While there are, a class is charged for the whole time of its batches (`Schedule
 
 Invariants: a class that waits gets its least share of the time, however busy the loop is; a class
 that has had its share gets no slice after an iteration in which clients were served.
+
+Requests are not counted to find out whether the loop is busy, because each would pay for that, and
+Raft's work would be missed.
 """
 
 from __future__ import annotations

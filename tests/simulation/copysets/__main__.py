@@ -1,4 +1,11 @@
-"""Compares the planner's placements with copysets, by simulation."""
+"""Compares the planner's placements with copysets, by simulation.
+
+    PYTHONPATH=tests:benchmarks .venv/bin/python -m simulation.copysets
+
+With copysets, all partitions lie on a few fixed sets of three pods, so that more messages can share
+a frame. This counts frames, packets, syncs and wake-ups for a write, and the time to repair a lost
+volume. It takes three minutes. docs/design/supervisor.md has the conclusion.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,8 @@ it has three. In a large pool the system partition has five, so that any two nod
 
 Invariant: whether a node answers changes neither number. So an outage takes no copy away, and no
 partition begins with fewer because of it.
+
+Giving a pod up does not take the five back to three, since its replacement would soon undo that.
 """
 
 from __future__ import annotations

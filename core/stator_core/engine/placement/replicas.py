@@ -12,6 +12,9 @@ begins, except away from a full node.
 
 Invariants: a voter leaves only if the remaining good copies are a majority of the remaining voters.
 A good copy leaves only if another replaces it, or all the others are good.
+
+A move that is under way is not stopped for a repair, because its bytes would be lost. The limit
+counts moves and not bytes, because only the node knows its speed.
 """
 
 from __future__ import annotations

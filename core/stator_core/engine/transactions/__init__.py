@@ -17,4 +17,7 @@ What would break it: releasing an old lock without an abort at the primary. A sl
 still commit there, and the transaction would lack that item. So would resending `decide`, which
 does not look for an earlier commit of its own attempt. `tokens.py` has the promise of client
 tokens, and docs/design/transactions.md the limits.
+
+The entry that ends a lock carries the item again. If it only named the lock, each replica would
+have to read that, at nearly twice the cost.
 """

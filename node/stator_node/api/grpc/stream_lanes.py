@@ -3,6 +3,9 @@
 A client may stop reading at any moment, and then every answer that is under way stays in memory.
 So a call reserves the largest answer that it can get. Calls of unlike size wait in separate lanes,
 so that a get or a write does not stand behind a thousand scans. Used by `stream.py`.
+
+A bound on the number of calls would not do, because a thousand answers can have 16 GB. Nor is an
+answer dropped and read again, because that would be billed and audited twice.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ deadlines. Read next: `stream.py`, which has the calls.
 
 Invariants: no call is believed before its batch's signature is. A stream whose client reads ends
 only when all calls that were read from it are answered.
+
+No timer waits to fill a message, because a quick call would pay for it.
 """
 
 from __future__ import annotations

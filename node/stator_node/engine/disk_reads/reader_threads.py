@@ -11,6 +11,9 @@ QUEUED_SECONDS, for those reads may hang.
 The loop and the threads wake each other through pipes, because a write releases the interpreter.
 With a queue or `call_soon_threadsafe`, the woken side would find it taken, and sleep a second time.
 Invariant: `loaded` is called by the loop, once for each `begin` whose read has ended.
+
+A call reads one key, because one that hangs would hold up the others. Reading ahead without a
+thread does not work, because RocksDB cannot say whether the page cache has all that a get needs.
 """
 
 from __future__ import annotations

@@ -7,6 +7,10 @@ lose its leaderships.
 
 Invariants: batches become durable in order. Each callback is called once, after those of earlier
 batches. After a failure no later batch is reported durable, and the pod must be restarted.
+
+No sync waits for a fixed moment. Syncing every 5 ms needed a third of the syncs, but more than
+doubled the p99, and saved no CPU time, since most of the cost is for each entry. Holding proposals
+back does not help either, because they go to different followers.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ RocksDB steps over tombstones one by one inside a single call, and rocksdict hol
   If so, housekeeping hears of the range, and cursors seek past its empty start (`empty_ranges.py`).
 - Before a request reads a range that begins with thousands of tombstones, a thread finds their end
   in short steps (`rocks_misses.py`), so that the first cursor seeks past them too.
+
+A prefix extractor would bound a reverse read too. But it enlarges the filters, and plain and
+encrypted keys need different prefixes.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ a table, a problem or the supervisor has changed, or else after some seconds. So
 stand by or have nothing to do. A pool then sends few reports, however busy its partitions are, and
 news is no later than with frequent polling.
 Invariant: each request is answered once, at most LOOK_SECONDS after its deadline.
+
+Reports are not held for longer, because a gateway would notice a lost one later, and remember older
+marks of the volumes. A standby gets the figures too, or it would begin with old sizes.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ Used by `statistics.py` in one process and by `partition_load.py` in a storage p
 
 Invariants: a range that fits one sample is exact; so is one that has not changed since its scan;
 counts are never below what the sample has seen.
+
+Scans go on where samples have proved right, or a new item collection could pass a quota unseen.
 """
 
 from __future__ import annotations

@@ -15,6 +15,12 @@ stream anew with a dictionary (RESTART), which it has trained on that stream (`d
 Invariants: a stream has one history for life. A process has at most `streams_max` streams in each
 direction, however many peers and tables there are. No frame unpacks to more than PACKED_BYTES_MAX.
 The connection must send all that these classes return, in order. See docs/design/network.md.
+
+The settings weigh bytes between zones against CPU time. Higher levels cost more than they save, and
+a larger window takes three times the memory to save 2 %. A built-in dictionary would suit only one
+kind of data. A busy pod compresses too, because the bytes cost more than another pod. A table keeps
+its stream with fewer uses than a new one needs, because evicting the least recently used would
+thrash. Two followers share no stream, because they get different batches.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ Heartbeats are answered on the node's own link, so a leader that nobody can call
 
 Invariant: a response counts only while the server has accepted a connection of the same process.
 So an excluded node, or a second process with one identity, gains no way in.
+
+Switching `TCP_QUICKACK` off instead saves fewer packets, and costs a system call for each read.
 """
 
 from __future__ import annotations
