@@ -14,6 +14,9 @@ from its peers, and if all were without it, the partition would never serve agai
 
 A replica that is added later begins with a snapshot that has the items. A ticket for a global index
 has more rules: `index_files.py`.
+
+A majority of the replicas would not do: after the loss of one node, too few could apply the entry.
+A file is not ingested before its entry, because a snapshot could undo that.
 """
 
 from __future__ import annotations

@@ -10,6 +10,10 @@ otherwise gets the run instead, and builds its own. `ingestion/tickets.py` says 
 replicas stay equal. Unless every replica takes its file, the caller must use the log.
 
 Invariant: a run that is written to a new table twice does no harm.
+
+A replica takes no file while it is unavailable, is being rebuilt, has no room for a worker process,
+or encrypts its plain data. A file needs no change records, because streams, time to live and
+recovery begin later.
 """
 
 from __future__ import annotations

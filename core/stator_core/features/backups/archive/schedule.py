@@ -1,4 +1,11 @@
-"""When the archive is written, and so what it costs in requests and bytes: docs/backups/cost.md."""
+"""When the archive is written, and so what it costs in requests and bytes: docs/backups/cost.md.
+
+Slices are small, because a restore copies a slice once for each piece of its changes. zstd's levels
+above 5 cost about as much in CPU time as they save in the store.
+
+The rule for bases bounds the slowest restore, which `benchmarks/features/slowest_restore.py`
+measures. After a single burst of writes, restores stay that slow until the next base.
+"""
 
 from __future__ import annotations
 

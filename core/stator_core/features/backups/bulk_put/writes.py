@@ -7,6 +7,9 @@
 Invariant: a record is judged once. Its outcome is stored with its write, in a memo of a series
 (`transactions/series.py`). A repeat is told that outcome and writes nothing, so it neither replaces
 a client's later write nor fails on the item that it wrote itself.
+
+A memo for each batch would not do, because a split divides batches again. Nor would the item's
+timestamp, because a deleted item has none.
 """
 
 from __future__ import annotations

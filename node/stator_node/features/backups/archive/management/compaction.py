@@ -3,6 +3,10 @@
 Bundles mix all tables, so no window or backup may depend on one. Partitions with changes write a
 segment. The covers of idle partitions go into one object, the pool's watermark. Invariant: a bundle
 is deleted only after segments and that object cover all that it does of any window.
+
+Segments are made from the feeds. Making them from the stored bundles would double the requests, and
+joining the bundles' compressed parts would take a new format. A bundle for each table would make
+the requests grow with the busy tables.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 They keep their names in the store, under their *former owner*. `finding.py` adds what the store has
 beyond the predecessor's record. From then on they age and go like the pool's own, but only once the
 record no longer spares them.
+
+While they are spared, a deleted or expired backup is only hidden. The predecessor's bundles become
+segments. Its control records go 35 days after the newest, once its last window has closed.
 """
 
 from __future__ import annotations

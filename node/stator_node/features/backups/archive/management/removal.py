@@ -2,6 +2,10 @@
 
 Everything raises StoreFailed. Invariants: a base is deleted before the slices that it lists;
 nothing is deleted while `Claims` has signs of a second archive manager, whose needs are unknown.
+
+A cluster keeps its owner over restarts, or nobody would remove its older objects. So data that is
+put back looks like an original beside a copy, and takes no revocations from the archive. A merged
+partition's last segment stays as long as its timeline.
 """
 
 from __future__ import annotations

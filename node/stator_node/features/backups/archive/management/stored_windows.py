@@ -8,6 +8,9 @@ checkpoint, and answers once the store has everything up to it.
 The confirmed time never falls, although it is not recorded: a partition's checkpoints only grow,
 and the store keeps what it has. After a start it is unknown until the partitions confirm it again,
 or until `timeline_maintenance.py` has read it from the store because one of them is silent.
+
+A recorded time would not do: a restore of the latest state would miss what the store has received
+since. On a copy of another cluster's data, a confirmation writes segments instead of a bundle.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Compaction writes segments, then the pool's watermark, and then deletes bundles. A walk that still
 lacks something reads them in the opposite order, so a compaction beside it cannot hide a change.
 Everything raises NotRestorable and StoreFailed.
+
+In a timeline that has ended, a walk that lacks a segment reads all later ones before it fails.
 """
 
 from __future__ import annotations

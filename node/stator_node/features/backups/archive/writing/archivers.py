@@ -9,6 +9,9 @@ An archiver shares the `Source` and the reader of `feeds/consumer.py`, but it is
 - A consumer reads when a write wakes it, and retries at its own pace. Archivers all read just
   before the bundle is written. One that read earlier would leave its newest changes to the next
   bundle, and each try costs a checkpoint in the log.
+
+Changes for bundles share the memory of all feed consumers. While stalled consumers use that up, a
+busy partition writes a segment in each round.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Opens the settings of a pool's instant, and lays the revocations that came later over them."""
+"""Opens the settings of a pool's instant, and lays the revocations that came later over them.
+
+The newest policies alone would not do, because a Deny may have been lifted once the items that it
+guarded were gone. The control store is not copied whole, because its identifiers, jobs and
+placement mean nothing in another pool.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,10 @@
 Everything raises DynamoDBError where that is not feasible, and StoreFailed. Invariants: where
 several pools may be meant, none is guessed; all that a plan needs has been opened with this
 process' keys; the settings are those of the instant.
+
+The instant is chosen first, and the settings are the record in force then. That record may have
+tables whose windows end earlier, so the choice goes back until both agree. If a wrong clock has
+dated the newest record into the future, that record counts.
 """
 
 from __future__ import annotations

@@ -5,6 +5,10 @@
 The input is listed once. A share is a range of that list, whose objects are read in order, each by
 a task (`bulk_task.py`). Invariant: a step is saved only after its rows are in the output, under a
 name that the step's repeat would replace.
+
+Each share gets a fixed part of the rate, so nodes need not coordinate. One that ends early leaves
+its part unused. Only the leading supervisor writes outputs, so a node that was cut off writes none.
+They are small files, because rows that waited for a large one would fill the control store.
 """
 
 from __future__ import annotations
