@@ -7,6 +7,9 @@ partition has committed for the hashes that it had then. Silence proves nothing.
     it has the record's revision in DELETED        its *word*: no lock or decision is open
 
 A leader takes the description in DELETED only when that word is true (`open_transactions.py`).
+
+Asking the leaders would not do, because a new leader or a late request could make an answer untrue.
+A table that has never served gives up its name without a wait.
 """
 
 from __future__ import annotations

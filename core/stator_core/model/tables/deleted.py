@@ -9,6 +9,10 @@ settings. Undeleting makes a new table, with a new TableId, of the same identifi
 moves.
 
 Invariant: no item goes before the record that collects its table, and that record is final.
+
+A kept table is not renamed to a hidden name: a feature that forgot to skip it would serve, expire
+or bill it. It keeps all its copies, so that an undeletion has nothing to copy. It has no units, so
+its small partitions may merge, and split again after an undeletion.
 """
 
 from __future__ import annotations

@@ -8,6 +8,11 @@ Nothing depends on that but speed. Nodes compare the *seal names* of their secre
 and where those differ, the entries are opened and sealed again. They do for a table whose
 partitions two supervisors have created. What would break it: replacing a directory's secret, or
 taking a sealed file without comparing the names.
+
+A directory has one secret for a table, or every read would have to find its own. The secret is not
+derived from the pool's key, because deleting the table would then not make it unreadable. A table
+with a key of its own shares none, because a directory that lacked that key would keep the secret
+under the default key.
 """
 
 from __future__ import annotations

@@ -11,6 +11,10 @@ migrated.
 No descriptor is needed to find the partition key: it is the shortest run of components that has
 the hash, with a local index's identifier before it. So none is the beginning of another, and keys
 of one anchor compare as (partition key, rest) do. Without such a run it is all that follows.
+
+A global index's entry keeps the table's key plain, or each page would need sorting. RocksDB keeps
+the bounds of a deleted range in its log and manifest, and an index's bound may hold a partition
+key. So bounds are encrypted too, or moved to a key that is stored already.
 """
 
 from __future__ import annotations

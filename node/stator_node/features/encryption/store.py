@@ -4,6 +4,8 @@ What the store below held before there was a key is read as it is, until it is w
 Either encrypts an entry and deletes the plain one in one batch. So no progress has to be stored.
 Invariants: a key is in one of the two forms, never in both; no new plain byte reaches the disk but
 the deletion of a key that is there already.
+
+RocksDB's own encrypted environment is not used, because rocksdict does not expose it.
 """
 
 from __future__ import annotations

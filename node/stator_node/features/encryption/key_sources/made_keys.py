@@ -5,6 +5,10 @@
 
 Invariants: a table's keys are durable before the table is; a key that a table has is never made
 anew, because the new one would open nothing.
+
+It does not always encrypt, because every start and request would pay for that. It cannot encrypt
+one table alone, because logs, transactions and the catalog mix tables. It cannot switch an open
+store, because snapshots, restores and workers under way would write plain files into it.
 """
 
 from __future__ import annotations
