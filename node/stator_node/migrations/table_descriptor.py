@@ -5,6 +5,9 @@ stands in front of `resource_policy`, and flags are texts in the tag `aws:histor
 
 It has no revision. Its copies still need the orders that they had, so it gets one that keeps them.
 `catalog.py` goes on above all of those.
+
+The mark by which a table waited for other Regions is dropped. The Regions that a deletion has
+missed become the mark `LostCopy`.
 """
 
 from __future__ import annotations

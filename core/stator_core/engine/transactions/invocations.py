@@ -15,6 +15,9 @@ told that it was refused. It holds because:
 
 A strong table's write is decided by a log among Regions, which carries no outcomes. Its partition
 only notes that the write has begun, and never carries out a resent one.
+
+A memo's name is a digest of the caller, the id and the request, also of the request that a
+statement becomes. A resent transaction's cancellation is an empty memo.
 """
 
 from __future__ import annotations

@@ -59,7 +59,8 @@ SHAPE: Final = Structure(
     },
 )
 # Stator's own member, for those who copy a table. An item that is older than an index may violate
-# its key. With `true` it is stored and stays out of that index, as at its source.
+# its key. With `true` it is stored and stays out of that index, as at its source. It needs
+# no permission of its own: whoever may put an item can keep it out of an index by omitting the key.
 SKIP_VIOLATIONS: Final = "StatorSkipIndexViolations"
 REQUIRED: Final = "The requestItems parameter is required for BatchWriteItem"
 DUPLICATES: Final = "Provided list of item keys contains duplicates"
