@@ -68,7 +68,11 @@ def sync_file(descriptor: int) -> None:
 
 
 def flush_drive(descriptor: int) -> None:
-    """On macOS, persist all that was synced on this file's device: its `fsync` does not."""
+    """On macOS, persist all that was synced on this file's device: its `fsync` does not.
+
+    That only hands data to the drive, which may cache it and write it in another order. The RocksDB
+    in rocksdict's wheels lacks this call between the steps of a flush or a compaction.
+    """
     if full_sync := getattr(fcntl, "F_FULLFSYNC", None):
         try:
             fcntl.fcntl(descriptor, full_sync)

@@ -50,6 +50,9 @@ def outvoted(digests: Mapping[int, Scrubbed]) -> Iterable[int]:
 
     Wrong checksums count before majorities, because a snapshot of the last copy may have doubled
     them. Such replicas are returned one for each scrub, so that the partition keeps its quorum.
+
+    A snapshot may also have doubled a wrong item whose checksum is valid. Counting both copies as
+    one would only make a tie, which as often keeps the wrong replica.
     """
     if not (results := _comparable(digests)):
         return ()

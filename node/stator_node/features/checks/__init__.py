@@ -33,4 +33,12 @@ are stored before either step, and a new supervisor repeats them.
 
 What would break it: reading the item before step 1, or sending a repair before its log entry is
 committed. No step writes an item, and none passes the table's meter.
+
+Rejected:
+- Comparing sums of digests, because they never agree while a table is written.
+- A snapshot of table and index at one timestamp, because old versions would be kept for hours.
+- Rebuilding indexes periodically, because that writes everything, and reports nothing.
+- Comparing again after a fixed time, because any lag can be longer.
+- Skipping items that were written recently, because a hot item would never be checked.
+- Locking items, because clients would wait.
 """
