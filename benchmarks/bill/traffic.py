@@ -4,6 +4,10 @@ A turn has bytes a second for each kind of link, named by its ends: `node-node`,
 `node-supervisor` and `gateway-supervisor`. `spare-node` are the links of a gateway that serves no
 client. They carry only reports and pings, which tells these apart from the requests on the others.
 Likewise `median pair` is what two storage pods send each other if they share no busy partition.
+
+The kernel counts each connection's bytes and packets. Reports and pings are measured with one and
+with four busy replicas on a pod. They are subtracted from the requests, and scaled to the pool's
+pods, gateways and replicas, within the bounds below.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Decides whether a soak has passed: nothing has grown, and all maintenance has happened."""
+"""Decides whether a soak has passed: nothing has grown, and all maintenance has happened.
+
+A machine's speed drifts, so CPU times are scaled by the client's own for the same requests.
+
+Much is retained for a day, so a run of two real hours judges neither disk nor memory. Bundles and
+claims of the archive keep to real time. Each deleted partition leaves a tombstone of about 200
+bytes on its nodes for good, and a few entries in memory until a restart.
+"""
 
 from __future__ import annotations
 

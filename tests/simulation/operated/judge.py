@@ -1,6 +1,15 @@
 """Compares objects and pools with what people have asked for, through the public APIs only.
 
 What can never be made good raises PromiseBroken at once. Anything else is a flaw, which must end.
+
+- No table, index, item or backup goes unless somebody asked for that. A kept table counts as gone.
+- A volume goes only when its partitions have three other copies. A node is given up only while they
+  have two.
+- No backup, restore, export or scheduled run is repeated, and no Trigger skips an item.
+- No team gets another's table, or its stream after its deletion.
+- Every object comes to say that it is done, and that is true. Where a condition offers an
+  annotation, the person sets it, but never to start a wanted table empty.
+- In the end the operator writes nothing to Kubernetes for longer than a resync.
 """
 
 import asyncio

@@ -1,4 +1,19 @@
-"""Runs one plan: Kubernetes, the operator and its pools, the people's steps, and the judge."""
+"""Runs one plan: Kubernetes, the operator and its pools, the people's steps, and the judge.
+
+A run has these limits:
+
+- A supervisor gives lost keys back, as it does over TLS, though the model has none.
+- Standby supervisors and cache nodes run no process, and all processes are of the current version.
+- The operator's timers run three times as fast as the pool's, and a drain counts as long after five
+  seconds. A status may be wrong for 15 seconds.
+- Each schedule runs once, no Trigger has a tumbling window or feeds an index, and no team has a
+  quota.
+- Only one plan, which no seed draws, restores a pool from the archive. Git keeps no annotations.
+- Claims come back before StatefulSets, as the manual asks. A Table with `storage` follows its
+  StoragePool, or else its claims and Secrets.
+- No rewind goes back past a drain or another restore, or into the moment when new pods await their
+  volumes. A pod would then have two volumes.
+"""
 
 import asyncio
 import logging

@@ -2,6 +2,8 @@
 
 A pair is two kinds of steps that overlap, or a step and what it is aimed at. Only seeds are chosen,
 and no plan is changed, so a seed alone still repeats a failure.
+
+Only plans with the same world compete, so small worlds keep their share.
 """
 
 import itertools

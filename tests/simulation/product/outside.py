@@ -1,4 +1,8 @@
-"""What a Region calls, and what outlives its pool: the object store, the keys and the functions."""
+"""What a Region calls, and what outlives its pool: the object store, the keys and the functions.
+
+The store accepts only one change of each object in a second. Other limits of real stores are tested
+through obstore, against `tests/support/backups/store_limits.py`.
+"""
 
 import asyncio
 import base64

@@ -2,6 +2,11 @@
 
 Each seed switches most features, limits and kinds of steps off (swarm testing), so that those which
 remain meet each other often.
+
+A step may have an *aim*: an event that it waits for. Most such moments end with the next round
+trip, before a client's request could arrive. So half of the plans prolong them, by delaying the
+process's messages. A quarter of the plans have only a few steps, because later steps often repair
+or delete what an earlier one has damaged.
 """
 
 import hashlib

@@ -1,6 +1,16 @@
 """Waits until the Regions are at rest, and compares them with the ledger, by public APIs only.
 
 What can never be made good raises PromiseBroken at once. Anything else is a flaw, which must end.
+
+- A setting changes only for an edit or a request, and once for each, also across a restart.
+- A table with items goes only by a person's word about it. A deletion stops counting when the other
+  replicas are lost.
+- No replica is given up unless a person has meant that table.
+- A replica that stays gets every acknowledged write. So does one that leaves while it knows that
+  none stays.
+- A Backup that has succeeded restores to all items of its table, and to those that its source had,
+  unless it says `Incomplete`.
+- Every object comes to say that it is done, or a condition names what a person must do.
 """
 
 import asyncio

@@ -1,4 +1,12 @@
-"""Runs one plan: three clusters that follow one Git repository, the steps, and the judge."""
+"""Runs one plan: three clusters that follow one Git repository, the steps, and the judge.
+
+A run has these limits:
+
+- Links take three items at a time, and in some seeds eight seconds count as a day's backlog.
+- The judge looks at settings about once a step, so it misses a change that is undone sooner. It
+  does not check the lag that a status shows.
+- No item expires, no link is paused, no table is merged, and no StoragePool is reconciled.
+"""
 
 import asyncio
 import math

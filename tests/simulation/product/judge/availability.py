@@ -3,6 +3,12 @@
 A fault excuses only what it can reach. One within a single zone of a pool does so only for the
 seconds that `docs/reference/failures.md` states. A step that is not listed here, such as the
 procedure for a disaster, excuses nothing by itself: it names each of its faults with `Run.harm`.
+
+A 500, a 503, a lost connection, and two seconds for one small item all count as not served. A fault
+counts for ten more seconds after its end, and a lost copy for the rest of the run. A fault in any
+Region excuses the requests of strong tables while it lasts. So does a fault within one zone for its
+pool, if the network is lossy too. A disaster excuses requests in its Region, strong tables, and
+errors that name a Region, until the pool is recovered or replaced.
 """
 
 import re

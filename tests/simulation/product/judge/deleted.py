@@ -1,4 +1,9 @@
-"""The clauses about what outlives a table: its streams, their policies, and its last backup."""
+"""The clauses about what outlives a table: its streams, their policies, and its last backup.
+
+Those hold also beside a new table of its name. Once the name is free, only a transaction's lock
+that a fault has held may add a record. If the table's key is destroyed, its recovery window stays,
+nodes become ready, and a day later nothing of it is left.
+"""
 
 import asyncio
 import contextlib

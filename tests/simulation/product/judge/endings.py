@@ -1,6 +1,11 @@
 """The clauses that say that all work of a Region has ended. Each raises `NotYet` until it has.
 
 No API shows a leftover, so some of them look at the disks.
+
+All operations have 75 seconds from the last fault or step, and these clauses 75 more. That time
+begins again after a replica's fill in tiny batches, an export of tiny objects, the minute for which
+damage stays reported, and the judge's own writes to a strong table. It is up to a minute longer
+with a slow object store.
 """
 
 import asyncio

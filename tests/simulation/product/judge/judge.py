@@ -1,6 +1,25 @@
 """The judge, who is called when faults, steps and clients have ended.
 
 A new clause is one function in the `CLAUSES` of `copies.py` or `endings.py`.
+
+`availability.py` has the excuses for unserved requests. The other clauses excuse these things:
+
+- Times of restores, and of concurrent writes in two Regions, are judged to 1.2 seconds.
+- For ten seconds after a fault, an eventual read may show an item of a former table of its name.
+- For 15 seconds after a fault, a global index need only have what its backfill covers.
+- A replica that a disaster has parted from its source need not have that source's items, if it
+  reports `Incomplete`.
+- After overlapping disasters, only a strong table's history until its end is judged.
+- A step or job may fail if a recovery replaces its table, and that table's old streams are not
+  compared. A setting that was changed after the control store's time in the plan is not judged.
+  Otherwise an accepted job must succeed, but a bulk put may fail with its table or key.
+- An entry of `DoubtfulItems` or `DamagedItems` without a key stands for any item of its table.
+- Planted damage with a valid checksum may stay once snapshots have copied it to all replicas.
+- An undeleted replica need only have its own Region's writes and the items of its first fill. If it
+  is of a strong table, each value need only have been written once.
+- Vector indexes, triggers and Kinesis destinations that are removed before the end are not
+  compared.
+- The archive is not searched for leftovers after the loss of a pool or a table.
 """
 
 import asyncio

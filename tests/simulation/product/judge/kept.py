@@ -1,4 +1,9 @@
-"""The clauses about kept tables: how long they are listed, and what an undeletion brings back."""
+"""The clauses about kept tables: how long they are listed, and what an undeletion brings back.
+
+A table is listed for its whole period and no longer, unless a disk was short. An undeleted one has
+the items of its deletion, with no transaction torn. It has no time to live, trigger, Kinesis
+destination or replica, and its old stream gets no record.
+"""
 
 from math import inf
 

@@ -1,4 +1,10 @@
-"""The clauses about a table that a recovery has made: it is a restore of the one that was lost."""
+"""The clauses about a table that a recovery has made: it is a restore of the one that was lost.
+
+Its items are the old table's as of the plan's `MissingSince` or later. It also has all that its
+survivors had on their disks, and every write that was acknowledged after the loss. A transaction is
+whole or in `DoubtfulItems`, unless it began after that time and its survivors stopped at different
+moments. Nothing expires, and no trigger or destination sends.
+"""
 
 from dataclasses import replace
 from math import inf

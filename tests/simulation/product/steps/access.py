@@ -1,4 +1,9 @@
-"""Steps that take a user's access away, and try whether that holds."""
+"""Steps that take a user's access away, and try whether that holds.
+
+A Deny must hold within five seconds at each gateway that reaches a supervisor, also while it
+reaches no storage node or leader. That gateway must never go back. A restored pool must have the
+Denies from before its instant, unless it warns.
+"""
 
 import asyncio
 import contextlib

@@ -1,4 +1,24 @@
-"""The kinds of steps. Each is one decorated coroutine function, which is given a `Scene`."""
+"""The kinds of steps. Each is one decorated coroutine function, which is given a `Scene`.
+
+No step goes beyond these limits:
+
+- A pool has one recovery at a time, and its lost nodes never return. The operator always accepts
+  empty ranges.
+- Volumes come back only in a world of one Region, after a time without faults.
+- On tables with clients, two changes of one setting overlap only for time to live in different
+  Regions. A name is used again only while no other operation may still address it.
+  `race_on_one_name` lifts both limits for a table of its own, until a disaster or an unanswered
+  creation or deletion.
+- The archive never moves to another store. `test_store_changes.py` does that.
+- Damage is planted only in items and entries of global indexes, while another sound copy exists.
+  One step takes that copy away for a while, and leaves the third replica behind the logs. That
+  replica must keep its items.
+- A disaster ends the creation or deletion of a strong table by giving Regions up.
+- Two zones' clocks are never wrong alike, because the pool would rightly follow them.
+- The audit's sink is never a table, and a table whose key is destroyed has no clients.
+- A scaling policy only raises read units, alarms have no actions, no trigger makes dead letters,
+  and no session expires.
+"""
 
 import asyncio
 import contextlib
