@@ -1,6 +1,10 @@
 """Puts and deletes any number of items in batches. `batches.py` decides what is sent when.
 
 Each write that a writer has taken is either written, or listed in one BatchWriteFailed.
+
+A writer holds a bounded number of writes, and then `put` waits. The end of its block flushes, also
+after an exception of the application. Only an interruption does not wait for the rest: it gets a
+note that says how many writes may be missing.
 """
 
 from __future__ import annotations

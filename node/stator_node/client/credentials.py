@@ -1,6 +1,11 @@
 """Finds the client's credentials, and reads them again when they may have been renewed.
 
 No secret gets into a repr or an error, and no network is asked.
+
+A busy client reads its source again at least every 40 seconds, and when the server calls its
+credentials expired or unknown. The application's function runs in one of the client's threads, so
+it may block. If it raises or hangs, the client keeps its last credentials until they are refused.
+Then calls raise that exception, or wait.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ There is no input, output or clock here: `connection.py` reports events, and doe
 A stream is opening until its gateway greets it, then open, then draining. Calls go only to the one
 open stream, so a call that still waits has reached nobody. Time is counted in ticks, which stand
 still with the process: so the application's own stall is not taken for a gateway's.
+
+The silence that a call allows doubles once it has met one, so a large answer gets through a slow
+link.
 """
 
 from __future__ import annotations

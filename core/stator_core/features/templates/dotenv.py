@@ -3,6 +3,11 @@
 Version 3 of the Framework needs `useDotenv: true`, reads `.env.STAGE` or else `.env`, and expands
 `$NAME`. Version 4 reads both files unless `useDotenv` is false. The syntax is that of the npm
 packages `dotenv` and `dotenv-expand`. No message quotes a value, because these files hold secrets.
+
+Version 4 also reads any paths in `useDotenv`, and a value is expanded only if it has a `${`. A
+service without `frameworkVersion` needs `useDotenv`, and then reads the files of version 4.
+serverless-dotenv-plugin gives its variables to functions. It also supplies `${env:NAME}`, unless
+`useDotenv` is true or the version is 3 or later.
 """
 
 from __future__ import annotations

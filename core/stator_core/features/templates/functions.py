@@ -2,6 +2,9 @@
 
 AWS: SAM Developer Guide, "AWS::Serverless::Function", "DynamoDB" and "Globals"; CloudFormation
 Template Reference, "AWS::Lambda::Function" and "AWS::Lambda::EventSourceMapping".
+
+A layer's modules lie in `python/` or `python/lib/python3.X/site-packages/`, as at Lambda. With
+SAM's `BuildMethod` they lie at its top. A `StreamArn` in the environment has the label `latest`.
 """
 
 from __future__ import annotations

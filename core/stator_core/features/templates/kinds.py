@@ -1,4 +1,13 @@
-"""Tells the kind of each file by what it holds, and gathers what they all ask for."""
+"""Tells the kind of each file by what it holds, and gathers what they all ask for.
+
+Optional parts are includes, loops without tables, variables from `.env` files, the conditions of
+exports, tags from the CDK's manifest or a parent stack, nested stacks that only the manifest leads
+to, and Serverless' additional stacks. An include that cannot be read is still refused if a table
+looks in it for its `Globals` or for a key of `Mappings`.
+
+Of two equal keys in a mapping the last is used, with a warning. Kubernetes objects refuse them,
+because there they usually mean that a `---` is missing.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """A CloudFormation template's parameters, mappings, conditions and intrinsic functions.
 
 AWS: CloudFormation Template Reference, "Intrinsic function reference", "Pseudo parameters".
+
+If no stack has the name that `Fn::GetStackOutput` asks for, it takes the one template without a
+known name that has this output.
 """
 
 from __future__ import annotations

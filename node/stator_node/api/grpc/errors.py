@@ -4,6 +4,9 @@
 google.rpc.Status. What must hold: every error class has a row in STATUS_OF and an ErrorType in the
 contract. A packed error is never larger than the asker or a proxy can receive, since it travels in
 headers, and a header that is too large breaks the call.
+
+False conditions and cancelled transactions are not ABORTED, because generic clients would repeat
+them. ResourceInUse is not ALREADY_EXISTS, because it also means a table in transition.
 """
 
 from __future__ import annotations

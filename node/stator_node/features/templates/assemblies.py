@@ -3,6 +3,9 @@
 `cdk synth` never deletes the template of a stack that was renamed or removed, so only
 `manifest.json` says which templates are current. It also has each stack's name and tags, and leads
 to the local copies of code and nested templates.
+
+Like `cdk deploy --all`, it leaves out stages, which usually are copies of one application. If an
+application has nothing but stages, all of them are read.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Reads the stack name and the parameters that `sam deploy` would take from `samconfig.toml`.
 
 AWS: SAM Developer Guide, "AWS SAM CLI configuration file".
+
+They come from its `default` environment. The file describes a deployment to AWS, so it replaces no
+default of a parameter, and a warning says where the two differ.
 """
 
 from __future__ import annotations
