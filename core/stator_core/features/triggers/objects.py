@@ -4,6 +4,17 @@ Each is bound to a TableId, and follows that table's feed through all of its str
 table's trigger is made without regard to earlier ones, so no table's changes depend on their
 progress; only an object's first trigger sends, so its calls stay in order; a team's trigger sends
 nothing of a table that has another owner.
+
+A trigger reads shards, because a shard's parent is what orders an item's changes across a split. It
+is not a mapping for each stream, because no stream has the changes in between. A new table's
+trigger takes all its streams from their start. Until it exists, only those streams keep the
+changes, and a partition that was split off without a stream does not wait for its parent.
+
+A trigger ends when its table is deleted, and sends the rest. It is removed once a later one waits
+and every partition has passed its last shard's end, or its records have expired. An undeletion
+makes a new TableId on the same feed, and fixes the last label that the old trigger gets. If a table
+replaces another, as after a recovery, its mappings move to it disabled, because it may lack changes
+that were sent. An object's stays so until its spec changes (`Trigger.paused_for`).
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@
 Invariant: records go only to a table that was made here, so nobody gets them by taking the name.
 It has its source's own encryption key, so its records are unreadable whenever the items are. While
 it is a team's, it gets no item of another owner.
+
+It follows its source to another key of its own, but keeps its key when the source goes back to the
+default one. A later table of the source's name shares it, and gives it that table's own key.
 """
 
 from __future__ import annotations

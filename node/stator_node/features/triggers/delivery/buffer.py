@@ -2,6 +2,8 @@
 
 The changes wait in the feed, not in memory. They are read once to be measured, and again when they
 are due. So a partition that waits for minutes holds nothing, and its successor lacks nothing.
+
+Each group makes its own objects, because the cursors of a shared one would wait for each other.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Every status but 2xx is a failure, and so is the error of a Lambda runtime. Knative would drop an
 event after most of 4xx; here it is retried, and at last becomes a dead letter.
+
+A batch that outlasts the timeout counts as an error, and goes on with its next record.
 """
 
 from __future__ import annotations
