@@ -19,6 +19,10 @@ stream's batch needs several iterations to come and go, so beside one HTTP's tur
 Invariants: a request that is refused was not begun; none is refused for its wait while its queue
 has fewer than `WAITING_MIN`, however slow the machine; time counts in ticks of a timer, so a pause
 of the process is one tick.
+
+The newest are not always first, because patient clients would be refused although all could be
+served. Latency alone refuses nothing, because a pause would refuse clients that could be served. A
+small limit on requests under way would throttle tables on slow disks and across Regions.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 grpc.aio hands over one call at a time, and asks for the next one before this one is read. So if
 another waits, it follows within a few iterations after this one's request has come, because
 gRPC reports both events in their order. If none follows, gRPC has caught up.
+
+A request that is slow to arrive, right after another, can delay other unary calls by 40 ms. Asking
+gRPC for several calls at once needs its private API. Its own limit on concurrent calls is of no
+use: idle streams and health watchers use it up, and its refusals have no details.
 """
 
 from __future__ import annotations

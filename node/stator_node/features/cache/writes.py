@@ -2,6 +2,9 @@
 
 The item of a put, an update or a delete is kept; those of a transaction are dropped. Before the
 answer the cache's other nodes drop them too, so a client reads its own writes at any of them.
+
+An item is also dropped instead of kept if its write returns old or only updated values, or could be
+a deduplicated retry.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@
 
 INDEX is empty for the table. A fact without a value says that nothing is scaled. Invariant: any
 Region raises the write units, and they are lowered only to what every Region would do with.
+
+No Region scales for all, because it may be unavailable. Each has its own seconds of the minute for
+raises, so that they do not overwrite each other. After a network partition the later raise stays,
+even if it is smaller.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ has that one. That is judged once for each connection and table.
 Go's and Java's clients at one address look like one pool. When one of them is told changed keys,
 the connections that were already in use may be another's. Until those have closed, the pool is
 refused and its health checks fail, upon which each client replaces its connections and asks again.
+
+A node without a supervisor treats the keys of a table that is new to it as changed.
 """
 
 from __future__ import annotations

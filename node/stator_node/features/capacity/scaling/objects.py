@@ -1,6 +1,9 @@
 """Applies the auto scaling specs of `Table` objects. Called by `operator_api/table_specs.py`.
 
 Invariant: a spec that cannot be kept changes no target, and holds up nothing else of its table.
+
+Scaled units go into the object's spec. In its status alone, removing `autoScaling` would drop them,
+and cluster policies would see no raise. A HorizontalPodAutoscaler can change only one number.
 """
 
 from __future__ import annotations
