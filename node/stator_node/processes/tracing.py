@@ -3,6 +3,9 @@
 Invariant: without one nothing is wrapped, and neither the SDK nor a module that traces is imported.
 A span is current only in its own call and tasks, because requests share callbacks, which would
 otherwise mix their traces.
+
+No context goes into log entries, because they are shared and stored. Sampling by outcome would need
+all spans.
 """
 
 from __future__ import annotations

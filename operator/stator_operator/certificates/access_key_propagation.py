@@ -10,6 +10,11 @@ before, the gateways' pods. Out: annotations. Run by `each_pool.py`.
 Invariants: of the Secret no more than its metadata is asked for; no pod is restarted; nothing is
 written while the Secret stays as it is; a pod that bears another version is found whoever was
 killed before writing it. A pod that is made later needs nothing: it begins with what is there then.
+
+The Secret is polled, because the right to watch Secrets would show the operator all of them. The
+annotation is no digest of the keys, because a weak key could be guessed from that. The right to
+patch pods adds little, since the operator controls their templates. Kubelets that do not watch
+Secrets are untested.
 """
 
 from __future__ import annotations

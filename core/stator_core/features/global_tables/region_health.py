@@ -12,6 +12,8 @@ Three rules would fail all Regions at once:
   if it has no table to serve, or another Region says that it `can_serve`.
 - "A Region fails while its disks are full." Replicas hold the same items, so equal disks fill
   together, and they still serve reads. So this too needs another Region that `can_serve`.
+
+Health is not tested by a write, which would cost even while nobody asks, and test one partition.
 """
 
 from __future__ import annotations

@@ -7,6 +7,16 @@ delete items in every Region. Only an ACTIVE replica applies the settings of oth
 
 A replica deletes only what was already due when all its peers last confirmed that they knew no
 later setting. They can undo a wrong expiry only if they have the item, and they may not have it.
+
+Waiting only until an item's write is delivered would not do, because a leader cannot tell that of a
+third Region's write. An item that a fast clock wrote waits for that time, unless it is over a day
+ahead. A gateway may confirm the old setting until it has heard of a change.
+
+A peer accepts an expiry if the item was due by the setting of that time, or by the latest one. It
+keeps an item that expired before the changes that it remembers, and a merge judges alike. If time
+to live was ever switched off, a replica leaves only after it has received the others' pending
+changes and sent such items back. If a Region is given up meanwhile, the others first compare their
+items with the leaving one, which hands on that Region's expiries.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 In: a request body. Out: the table with its policies changed, and the answer. Whom a policy names,
 and whether it shuts its writer out, is asked where the caller is known:
 `authorization/evaluator.py`. AWS: API reference of the three operations.
+
+A disabled stream keeps its policy. An expired stream's policy still guards its dead letters, until
+the table's disabled streams have too many bytes of policies. If none of them has expired, a further
+stream's policy is then refused.
 """
 
 from __future__ import annotations

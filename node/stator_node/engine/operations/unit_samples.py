@@ -6,6 +6,9 @@ is made to ask, and the client gets the answer without them. Other requests are 
 Invariant: a request is changed only where that changes nothing else. A repeated write is recognized
 by its members, a cached page is found by them, and a put or delete that asks must read an item that
 it could otherwise replace unread. The units of those writes are estimated from their sizes.
+
+Those estimates leave out old items and indexes. A batch or transaction of PartiQL counts as a write
+of 1 KB for each statement, and a Query or Scan at the cache as 0.5 units.
 """
 
 from __future__ import annotations

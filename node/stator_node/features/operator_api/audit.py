@@ -2,6 +2,8 @@
 
 They are exports, finalizing an upgrade, and undeleting or purging a table. Other changes of objects
 are not audited. A supervisor has no flags of the audit: each request names the sink.
+
+A record's `userAgent` is the object, or the Kubernetes user that the plugin names.
 """
 
 from __future__ import annotations

@@ -16,6 +16,9 @@ from the account, the name and `uid`: give an object's, and a later one of its n
 Invariants: an entity with a mistake is left out and told of, and the others hold; who names it is
 refused everything (`account.py`), and an account policy with a mistake refuses everybody. No
 problem's text holds a secret.
+
+Account policies are declared too, so that they reach gateways together with the keys. As a flag,
+they would not be enforced by a pod with an old one.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 In: a request's body, and the account. Out: the answer. As at AWS it looks at no table: a resource's
 policy, its tags and the keys of a request count only if the body has them.
+
+`ResourceOwner` and `ResourceHandlingOption` are ignored.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""One record: who asked for what, and how it ended. AWS: "CloudTrail record contents"."""
+"""One record: who asked for what, and how it ended. AWS: "CloudTrail record contents".
+
+It has all of CloudTrail's members but `tlsDetails`. `sourceIPAddress` may be a proxy's.
+`additionalEventData` has the `errorCodes` of a request's parts, and the members that were `omitted`
+for their size. The Region that a request is passed on to records it without its key.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 A Region that the request names must allow it. Any other that it changes must only not deny it.
 AWS: Developer Guide, "Using IAM with global tables".
+
+A Region without a replica asks the other which replicas there are, and knows no tags of those.
+Pausing or giving up one of them then counts as a change of all.
 """
 
 from __future__ import annotations

@@ -22,6 +22,10 @@ A file knows no versions and replaces whatever is there. The promise holds all t
 What would break it: taking a change before the copy's end, dropping one that was held back without
 a new round, leaving tombstones out, or a source that goes back in time.
 The replica's stream has no record of a copied item.
+
+Table files themselves are not sent, because each Region has its own data keys and table
+identifiers. The new Region checks the items' checksums, but does not parse them. When a change has
+waited twelve hours, the rest goes by items.
 """
 
 from __future__ import annotations

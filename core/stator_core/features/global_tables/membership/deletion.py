@@ -5,6 +5,10 @@ a full replica that stays, or if every replica was asked to go. Otherwise it bec
 
 The mark LOST_COPY says when the table last lost a copy that somebody may have counted on. A
 deletion drops an earlier one as it begins, so a member in DELETING has it only for a later loss.
+
+A deletion carries the time at which it was asked for, so a deleted Table object is judged by what
+its deleter could see, however late its operator is. The last round is repeated if a Region is given
+up or restarts meanwhile, because this replica may then be the last to have some writes.
 """
 
 from __future__ import annotations

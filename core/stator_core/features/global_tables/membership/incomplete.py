@@ -6,6 +6,8 @@
 An agreement ends with its last peer, so each replica also keeps a mark. INCOMPLETE stays until a
 person dismisses it, or the missing items are merged in. A source that learns that it was given up
 during the fill gets the mark ONLY_FULL_COPY, so that nobody is advised to delete it.
+
+A replica is marked even if every item had arrived, because it cannot know that.
 """
 
 from __future__ import annotations

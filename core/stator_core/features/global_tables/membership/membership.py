@@ -4,6 +4,9 @@ Invariants: a member joins or goes only in its turn (`turns.py`); only a member 
 its data, and only if `deletion.py` allows it; a replica that begins empty serves no client until it
 is full; one that leaves or is deleted offers all that it holds once more, and goes when every peer
 has it. If no member stays, one that leaves also waits for the others' last rounds.
+
+A replica that breaks off its fill stays closed until it has gone, because its clients would
+overwrite items that it has never seen.
 """
 
 from __future__ import annotations

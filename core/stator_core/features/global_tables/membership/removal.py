@@ -5,6 +5,9 @@
 A command means the members that a Region has now. A GlobalTable is repeated for ever, and may be
 read late, so it means only the member whose TableId it names, and gives that table up only once.
 A member that is named gives itself up only where the survivors cannot have refused that.
+
+The object names the TableId, because a late or rebuilt cluster would meet the replacement first. A
+table that was merged back is never given up by an object again.
 """
 
 from __future__ import annotations

@@ -13,6 +13,9 @@ them wins. They cannot both let a member go meanwhile, because a member goes onl
 partners have answered that they know the same facts.
 
 The members of a strong table never change, so it has no group.
+
+Joining comes first, then deleting, then leaving. Two fills may overlap while two owners have not
+heard of each other.
 """
 
 from __future__ import annotations

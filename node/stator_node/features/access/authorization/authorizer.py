@@ -4,6 +4,9 @@ Only the servers call it, and Regions for what they forward, so what processes a
 not evaluated again. The usual request on items takes the fast path (`fast_path.py`), which can only
 let through. Whatever it does not goes to `full_evaluation.py`, which is not even imported until it
 is needed.
+
+Start keys, NextTokens and iterators need no check, because each must lie within what its request
+reads. Storage nodes check nothing, because they would need the account.
 """
 
 from __future__ import annotations

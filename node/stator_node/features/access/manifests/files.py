@@ -7,6 +7,10 @@
 
 Invariant: a mistake grants nothing. An entity that has one is refused, and so is whoever names it.
 If it is not known whom a mistake concerns, nothing is declared.
+
+Hidden entries of a directory are skipped. Values stay as written, so `007` is no number. A
+manifest's `pool`, namespace and `serviceAccounts` are ignored. `documents.py` limits a file's depth
+and values.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Invariants: nothing is fetched, whatever a token names; the algorithm follows from the provider's
 key, never from the token, and is never a symmetric one; no error repeats a token's text.
+
+Kubernetes' TokenReview is not used, because it would put the API server on clients' path.
 """
 
 from __future__ import annotations

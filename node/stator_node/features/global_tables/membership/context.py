@@ -1,4 +1,9 @@
-"""The context that these modules share. Only descriptors are durable; peers resend the rest."""
+"""The context that these modules share. Only descriptors are durable; peers resend the rest.
+
+A Region's answer is kept under the digest of the facts that it was about. So any new fact makes
+every Region answer again before a replica opens, leaves or withdraws. The answer that a leaving
+replica has been sent all expiries is an exception: it begins a round, whose end is a new fact.
+"""
 
 from __future__ import annotations
 

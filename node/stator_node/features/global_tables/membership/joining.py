@@ -11,6 +11,13 @@ person has asked to merge it. Both Regions check that, since it may get items me
 
 A table's data keys stay in memory when its key is disabled, so its partitions could still send the
 items. Therefore such a table neither invites a Region nor accepts an invitation.
+
+A Region that first hears of its new replica a day later does not make it. The source reports
+`ReplicaMissing`, and a person gives that Region up and adds it again.
+
+The check looks in every partition, because `ItemCount` lags and a client's copy would bear no mark.
+Restoring the original versions would not help, since a plain table keeps no tombstones. What is
+written between the check and the closing counts as an ordinary write.
 """
 
 from __future__ import annotations

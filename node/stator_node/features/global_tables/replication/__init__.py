@@ -14,4 +14,7 @@ An item's version is a timestamp and its Region's number, and the greater one wi
 - Batches name both TableIds, so a replica that was given up cannot write.
 - Arriving writes wait only for older locks, so a busy item cannot hold up the link.
 - A transaction's items get its commit time, so finishing late replaces nothing newer.
+
+A round compares keys and not digests of ranges, because most ranges differ while clients write.
+Writes are not throttled while a Region is unavailable, because a global table exists to serve then.
 """

@@ -18,4 +18,9 @@ Why it holds:
 What would break it: failing a condition on the local item alone, which may lack a write that
 another Region has answered. Or a new leader that knows of no earlier writes and accepts any index:
 two Regions could then both increment a counter from the same value.
+
+Partitions do not span Regions: a lost pod would be a lost Region, and three supervisors would have
+to agree on splits. Raft's snapshots are not used, because a witness has no items. Ending the table
+is a log entry, so the remaining Region has every write. An idle table sends sixteen messages a
+second.
 """
