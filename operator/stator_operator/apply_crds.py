@@ -6,6 +6,9 @@ install and at upgrade, since Helm itself never changes a CRD. May be run at any
 anybody: it changes nothing where nothing differs, and no object.
 
 Exit codes: 0 done; 1 not done, with the reason.
+
+The CRDs are no Helm templates, because a first install would fail. The operator does not apply
+them, because it would need that right for good.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 The core's `object_records.py` decides. Invariant: a number goes into the StoragePool's annotation
 only after its object was read, so every state of etcd that has the number has had the object.
 An object for whose record the pool has no room has its UID as its identity.
+
+The number is not only in the pool's status, which is written last and not by every reconcile. The
+condition `ObjectsRecorded` repeats it, because `kubectl replace` and `helm upgrade --force` remove
+annotations. Resource versions cannot replace it, because a restore of etcd is supposed to raise
+them. An object can select only the record of its own name, so no team reaches another's.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Reads and writes what a pool remembers of its access objects. `past.py` decides by it."""
+"""Reads and writes what a pool remembers of its access objects. `past.py` decides by it.
+
+Before a copy of a deleted AccessKey takes over its record, that identity leaves the pool's
+declaration. So the copy cannot get the deleted key.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 A record is written before its status, so it is usually at least as far. If the pool's records are
 older than the object, or it had none, the status is further. The one that is further counts.
+
+The records of schedules and their Backups are not archived, because each run would store the whole
+catalog again. So a Backup also has its ARN in the annotation `stator.dev/backup`.
 """
 
 from __future__ import annotations

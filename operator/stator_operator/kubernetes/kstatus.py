@@ -5,6 +5,9 @@ kstatus takes an object for failed if it is `Stalled`. It takes it for in progre
 as done. The chart's checks for Argo CD read the same conditions. Pure.
 
 Invariant: an object has at most one of the two, and only while it is true.
+
+The CRDs give a new object a default status, or kstatus would take it for done. A suspended object
+is not `Ready`, because scripts wait for that to mean that it serves.
 """
 
 from __future__ import annotations

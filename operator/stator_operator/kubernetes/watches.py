@@ -4,6 +4,9 @@ In: events, from kopf, which lists and watches, begins again after 410 and dead 
 used for nothing else: no handler of it holds state, writes annotations or sets finalizers. Out:
 keys for `work_queue.py`. What an event says of an object is not used but for whose it is: a
 reconcile reads what is there. Made by `operator_process.py`.
+
+The `kubernetes` package's `Watch` would not list the objects again after a break. kopf's timers are
+not used, so that one queue has all retries.
 """
 
 from __future__ import annotations

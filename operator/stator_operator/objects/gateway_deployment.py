@@ -2,6 +2,8 @@
 
 In: a `Pool`. Out: the object. A gateway finds the storage pods by the headless Service's name and
 is ready as soon as it has reached them, so it needs neither the operator nor the Kubernetes API.
+
+The spread over zones is only preferred, because a zone without room would stop every rollout.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 Two storage pods in different zones may hold two replicas of one partition, so a budget for each
 zone would allow what must not happen. Kubernetes counts pods that are ready, and a pod is ready
 with an empty volume too: so the operator itself says when no storage pod may go at all.
+
+The storage pods' budget has no `maxUnavailable`, with which Kubernetes would overlook a zone whose
+only pod has gone.
 """
 
 from __future__ import annotations

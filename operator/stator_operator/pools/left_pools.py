@@ -2,6 +2,9 @@
 
 The Table goes at once, so that its name is free. It leaves its pool running, with an annotation and
 without an owner, and a Table of the same name takes that pool over again.
+
+Holding the Table's finalizer instead would make `kubectl delete` hang for a day. In a suspended
+pool, nobody could undelete or purge.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@ it is a pool's turn, its workloads keep their pod templates, and everything else
 
 The turn is the condition `Upgrading`. Invariant: it is written before any template is, so an
 operator that restarts finds the pool that was rolling.
+
+A Lease for the turn could contradict the conditions, and a rollback would leave it behind. Waiting
+pools are not rendered with their old image, because a new operator's other changes would restart
+them twice. Other changes of a spec are not queued, or one pool's mistake would freeze all others.
 """
 
 from __future__ import annotations

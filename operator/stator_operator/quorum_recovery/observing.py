@@ -1,4 +1,8 @@
-"""Reads a pool's other generations, and asks its storage pods while that can decide anything."""
+"""Reads a pool's other generations, and asks its storage pods while that can decide anything.
+
+The pods are asked on their health port, because a leader that has lost its store knows of no
+recovery, and no supervisor leads before the birth.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Invariant: an edit's revision is in the object before the pool gets it, and any other spec's only
 afterwards. So wherever the operator stops, an edit stays an edit and an old copy stays one.
+
+Generations alone cannot order specs, because a few edits would take an old copy past the pool's.
+The revision is not in the status, which is written last and which Velero loses.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 That is the table's recorded owner. A name without one is for the team whose prefix it has, and
 otherwise for the pool's namespace. The schema keeps prefixes from overlapping.
+
+A pool lists its teams' namespaces, because a selector would need the right to read them all. The
+prefix is never added silently, or ARNs and stream records would show another name than the spec.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A decision is written into the status before anything follows from it, its Event too. So an operator
 that is killed has either decided nothing, or its successor goes on with the same.
+
+It is not written into `podsPerZone`, because Helm and Argo CD would put that back. The samples of
+the load are not recorded, because an idle pool would keep writing to Kubernetes.
 """
 
 from __future__ import annotations

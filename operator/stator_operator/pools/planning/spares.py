@@ -3,6 +3,8 @@
 A zone gets one spare pod that can run, and keeps it until all its regular pods take replicas again.
 A further one is added only if the volume of the one before is out of reach too, as a retained
 volume on the same lost machine is.
+
+The unreachable node is not given up to speed the repair, because its volume could then not return.
 """
 
 from __future__ import annotations
