@@ -7,6 +7,10 @@ that sets its own next timer is a `timer`. Both log the error and try again.
 
 The process is not ended instead, because an error that depends on replicated data would then end
 all three zones, again after every restart.
+
+A sweep that always fails at one partition may never reach the later ones. Waking an idle process
+costs more than most checks do, so `tick` aligns all timers. Timeouts do not grow at rest, because
+the first request after a failure would pay for that.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ The number is not only in the pool's status, which is written last and not by ev
 condition `ObjectsRecorded` repeats it, because `kubectl replace` and `helm upgrade --force` remove
 annotations. Resource versions cannot replace it, because a restore of etcd is supposed to raise
 them. An object can select only the record of its own name, so no team reaches another's.
+
+For about a minute after a StoragePool is recreated or recovered, a deletion looks like a loss.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Each decision in docs/design is short and undated, and says what was rejected and its limits."""
+"""Each decision in docs/design is short and undated."""
 
 from __future__ import annotations
 
@@ -18,9 +18,8 @@ LINES_MAX = 60
 
 
 @pytest.mark.parametrize("name", DECISIONS)
-def test_a_decision_is_short_undated_and_complete(name):
+def test_a_decision_is_short_and_undated(name):
     text = DECISIONS[name]
 
-    assert re.findall(r"^\*\*(\w+):\*\*", text, re.MULTILINE) == ["Rejected", "Limits"]
     assert len(text.splitlines()) <= LINES_MAX, "split it by topic"
     assert re.findall(r"\b20\d\d-?\d\d-?\d\d\b", f"{name} {text}") == []

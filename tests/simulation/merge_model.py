@@ -1,4 +1,4 @@
-"""How two partitions become one: docs/design/replication.md as a model.
+"""How two partitions become one: docs/design/splits.md as a model.
 
 Not the product: the protocol alone, so that each of its rules can be left out. Raft is taken for
 granted: each group has one committed log, every replica applies it in order and at its own pace, a

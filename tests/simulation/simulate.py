@@ -4,6 +4,10 @@
 
 Prints progress, each failing seed with its reason, and how to repeat it; exits with 1 if any
 failed. Ends early after `--seconds`, and says how many seeds it has run by then.
+
+Each run proves what the whole product's simulation cannot, such as a crash at every step, a restore
+that is exact to the timestamp, or service while a disk still hangs. They have fixed tables and
+small items, and clocks drift 2 % at most. Lease bugs seldom show, so `tests/core/raft` covers them.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ are extended by a *grace* that follows the round trips of the links' PINGs.
 
 Invariant: the grace is zero while half of the connected peers answer promptly, so one lost or sick
 node is detected as fast as ever. It delays only giving up, and extends no lease for reads.
+
+The grace needs a few round trips to grow, so a sudden stall of all processes still causes
+elections.
 """
 
 from __future__ import annotations

@@ -21,6 +21,8 @@ that stands still while its machine is paused. See docs/design/replication.md.
 Check-quorum (thesis 6.2) is only for availability. A leader that has not heard from a quorum for an
 election timeout steps down, so that its clients go elsewhere. Its own messages may still arrive, so
 it also sends TimeoutNow, which spares the followers their election timeout.
+
+The election timeout and the allowed drift must be equal everywhere, and the clock must count sleep.
 """
 
 from __future__ import annotations

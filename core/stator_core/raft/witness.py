@@ -7,10 +7,19 @@ committed entries are not applied.
 
 This is safe because Raft's rules depend on the term, the vote and the log, and never on the state
 machine. To its peers, a witness is a replica that restarts now and then, loses some messages, and
-is slow to apply. docs/design/replication.md has the whole argument.
+is slow to apply.
 
 What would break it: a witness whose disk has lost entries that it acknowledged. It could elect a
 leader that lacks them, so the shell must not start one after `EntriesLost`.
+
+It is safe in each part of Raft's proof. A term has one leader, because a replica has one active
+Raft at a time, which starts only when the writes of the last are durable. A leader has every
+committed entry, because a snapshot keeps the entries after its index. Skipping to the leader's
+applied position is InstallSnapshot with the items following later, so no older snapshot is taken
+afterwards. Leases hold, because every Raft that starts refuses to vote for one election timeout,
+and a witness serves no read or write. Quorums overlap, because it campaigns only if it could follow
+the membership changes in its log. A witness with entries that the whole replica lacks leads just
+long enough to send them.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 `admission.py` lets a request begin only while `Load` has room for it. A weight is known before the
 request is parsed. Most requests are light, and only their number is bounded.
+
+A request over 4 KiB weighs three times its length, plus 130 bytes for each bracket and comma. A
+read of a page or a batch also weighs as much as its largest answer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""The converters of old records, by kind and version: see `stator_core/converters.py`."""
+"""The converters of old records, by kind and version: see `stator_core/converters.py`.
+
+Some absences cannot be converted, so their readers take them as ordinary values: an archive without
+control records or their cover, a deletion or an expiry's tombstone without its time, a description
+in the archive that names a key which it never had, and a Kubernetes object without the annotations
+or the status that name its table.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 In: the supervisor's pod, and the Secret that it shows its certificate from. Out: a TLS context, in
 which the operator shows the same certificate: who has it is of the pool. Read by `observe.py`, used
 by `supervisor_client.py`. Invariant: a key lies in a file only while OpenSSL reads it.
+
+Without TLS the operator trusts a pod's address, which may be outdated after a machine restarts.
 """
 
 from __future__ import annotations

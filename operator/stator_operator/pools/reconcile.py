@@ -3,6 +3,9 @@
 In: a pool's key, from the queue. Out: nothing but what `apply.py` and `status_writing.py` write.
 Level-triggered: it asks what is there, never what has happened, so it may be called at any time,
 be broken off anywhere, and begin again in another process.
+
+kopf's handlers are not used, because they keep their progress in annotations, which can contradict
+the objects. Reads of the API server are not cached, which adds up with hundreds of pools.
 """
 
 from __future__ import annotations

@@ -10,6 +10,10 @@ operator that restarts finds the pool that was rolling.
 A Lease for the turn could contradict the conditions, and a rollback would leave it behind. Waiting
 pools are not rendered with their old image, because a new operator's other changes would restart
 them twice. Other changes of a spec are not queued, or one pool's mistake would freeze all others.
+
+Two operators do not know of each other's pools, and the queue does not wait for Caches. A stalled
+pool that recovers may roll beside another. A StatefulSet that is created while its pool waits has
+the new template. Nothing is rolled back automatically, because Helm and Argo CD own the image.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ afterwards. So wherever the operator stops, an edit stays an edit and an old cop
 
 Generations alone cannot order specs, because a few edits would take an old copy past the pool's.
 The revision is not in the status, which is written last and which Velero loses.
+
+An object without the annotation is judged by its generation. Within a namespace, a second Table of
+the same `tableName` takes the table while the first is absent.
 """
 
 from __future__ import annotations

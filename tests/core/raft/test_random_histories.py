@@ -1,6 +1,9 @@
 """Raft's safety in random histories: seeds, not examples; a failing seed repeats exactly.
 
 RAFT_SEEDS=2000 looks for more; RAFT_SEED=17 repeats one.
+
+They seldom reach the limit of the clocks' drift, or change members in quick succession. Only tests
+written for those cases cover them.
 """
 
 from __future__ import annotations

@@ -4,7 +4,9 @@
 
 With copysets, all partitions lie on a few fixed sets of three pods, so that more messages can share
 a frame. This counts frames, packets, syncs and wake-ups for a write, and the time to repair a lost
-volume. It takes three minutes. docs/design/supervisor.md has the conclusion.
+volume. It takes three minutes.
+
+The planner does without them: they save only 3 % of the packets, and a repair takes twice as long.
 """
 
 from __future__ import annotations

@@ -20,6 +20,9 @@ would take writes for the same keys. The functions below check every condition, 
 
 `changes.py` calls these functions to apply an entry, and a leader calls them to check one before it
 proposes it.
+
+A node whose right replica is gone, or not frozen within ten seconds, rebuilds its left one.
+`absorbed` grows by 70 KB a year at one merge an hour.
 """
 
 from __future__ import annotations

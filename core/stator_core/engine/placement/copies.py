@@ -7,6 +7,9 @@ Invariant: whether a node answers changes neither number. So an outage takes no 
 partition begins with fewer because of it.
 
 Giving a pod up does not take the five back to three, since its replacement would soon undo that.
+
+On its way between three and five the system partition has four voters for a moment, and then needs
+the zone that has two.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ decide, for each successor:
   for a successor that votes on that node: that voter becomes a good copy only after it has gone.
 
 Invariant: a leftover never waits for something that it blocks.
+
+One that missed a split covers several partitions. While one of them needs it or has no leader, the
+others cannot use that node.
 """
 
 from __future__ import annotations

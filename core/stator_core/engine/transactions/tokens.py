@@ -11,6 +11,10 @@ token belongs to the account, whatever items and tables its requests name. It ho
 The promise: of all calls with one token at most one commits in ten minutes, and none that began
 before another was cancelled. It holds because an attempt commits only with the claim, and the claim
 ends only as the attempt's primary has decided. One process needs no claims (`one_process.py`).
+
+The primary keeps a *receipt* under the token, which gives a replay its units and stops a repeat
+even if the home was lost. The home decides nothing, or its loss would strand the locks of healthy
+tables.
 """
 
 from __future__ import annotations

@@ -15,6 +15,8 @@ and every partition has passed its last shard's end, or its records have expired
 makes a new TableId on the same feed, and fixes the last label that the old trigger gets. If a table
 replaces another, as after a recovery, its mappings move to it disabled, because it may lack changes
 that were sent. An object's stays so until its spec changes (`Trigger.paused_for`).
+
+A table that comes and goes between two looks of the operator gets no trigger.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Its streams, backups, exports and its kept table copy it (docs/design/owners.md). Invariant: a team
 reaches only what has its namespace as the owner.
+
+Each Region records its own owner of a global table. While another owner's deleted table of the same
+name is kept, a team cannot list its own, and may be refused an ended stream.
 """
 
 from __future__ import annotations

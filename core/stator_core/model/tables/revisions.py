@@ -2,6 +2,11 @@
 
 Invariants: a copy is made only from a committed record; of two descriptions, the greater revision
 wins, whole; a table or index serves before any client is told that it is ACTIVE.
+
+A save replaces the whole record, so it must start from the present one. Only the simulation checks
+that. One counter serves the pool, because one for each table could not order the tables of a name.
+A record that only awaits its partitions is ACTIVE in the copies, which are marked *provisional*. No
+gateway describes a table by such a copy, so none is ACTIVE and then CREATING.
 """
 
 from __future__ import annotations

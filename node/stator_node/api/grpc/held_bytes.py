@@ -2,6 +2,8 @@
 
 gRPC tells no request's size before all of it is there, and cannot take an answer back. So only a
 few requests of a connection are received at a time, and a connection that holds much is not read.
+
+Unread answers stay in memory until their deadline, or the end of their connection.
 """
 
 from __future__ import annotations

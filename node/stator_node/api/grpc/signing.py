@@ -1,7 +1,10 @@
 """What signs a gRPC message: the names of the metadata, and one HMAC over the message's bytes.
 
-The client signs, and `signature.py` verifies. docs/design/network.md has the scheme, and says why
-it is not SigV4. The client's wheel has this module, so it imports nothing of the server.
+The client signs, and `signature.py` verifies. docs/design/network.md has the scheme. The client's
+wheel has this module, so it imports nothing of the server.
+
+It is not SigV4, because invented HTTP parts would gain nothing. The secret is never sent, because
+one log line would leak it.
 """
 
 from __future__ import annotations

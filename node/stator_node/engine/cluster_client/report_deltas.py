@@ -10,6 +10,10 @@ the pod's present series gets the long form, which has everything.
 
 Invariant: a pod remembers nothing about its readers. The changes since a version include those
 since every later one, so the next answer makes up for a lost one.
+
+With 1,000 busy replicas on a pod, their rates are up to 25 seconds old, and their sizes some
+minutes. A gateway that reaches no supervisor and no replica of a partition leaves it out of a
+table's counts, or shows older ones.
 """
 
 from __future__ import annotations

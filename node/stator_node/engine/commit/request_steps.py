@@ -3,6 +3,12 @@
 The request is a generator that returns its answer. It yields None to go on in a later slice of the
 scheduler, or a `Pending` to go on as soon as that has ended. A light request never yields, and is
 answered at once. After a yield, it must check again whatever may have changed meanwhile.
+
+These steps can hold the loop for over 10 ms. A large transaction in one process must be one batch.
+A request is validated as a whole, and a stored item is parsed in one call. A large TransactGetItems
+or search is read at one moment, and a partition's 16 MB answer is joined in one step. Steps are
+sized by the request, not by the stored items. With twenty indexes, several short steps can meet in
+one iteration. RocksDB cannot pause in a run of tombstones.
 """
 
 from __future__ import annotations

@@ -30,4 +30,8 @@ These are still read on the event loop (`test_loop_reads.py` meets the first fou
   rare.
 - A write's old value, while a scrub begins or a directory is being encrypted. Applying an entry
   cannot wait.
+
+The loop also reads the rest of a page whose size was underestimated, the start of a scan's next
+table file, long runs of deleted keys, and what a busy process reads before it notices its first
+read from a device. Any such read that hangs freezes the process.
 """

@@ -7,6 +7,8 @@
 Nothing is awaited where the bytes are in memory. Unlike a client's request, background work is
 never refused: it waits for as long as the disk takes. It needs no bound, since each piece of work
 waits for one load at a time. A wait ends the scheduler's slice, so ask for a new one after it.
+
+Sixteen reads that hang stop all background work, and the catching up of followers.
 """
 
 from __future__ import annotations

@@ -19,6 +19,9 @@ that was paused for an hour could send a put that its successor has delivered an
 
 Most writes change few of a table's indexes. So the feeder examines each applied batch once, and
 wakes only the consumers that it concerns. The idle ones move their position without reading.
+
+An index keeps its tombstones while any partition of its table is behind. Vector indexes are filled
+through the log, and so is any index while a replica is unavailable or being moved.
 """
 
 from __future__ import annotations

@@ -11,6 +11,10 @@ parents before children gets each item's changes once and in order. It holds bec
 
 The `StreamSource` keeps these rules: `local/streams.py` in one process, and `routing/streams.py`
 with `feeds/feed_reading.py` in a cluster. See docs/design/change-feed.md.
+
+DescribeStream answers 503 until the gateway knows all partitions, so that no reader begins a child
+before its parent. A shard's readers are counted only with `--strict`, because that sends all reads
+to the leader.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ Quiet groups send no heartbeats, so the contact between two nodes stands in for 
 directions (`transport/contacts.py`). Invariants: a replica whose leader's node is out of contact is
 awake, so that it can elect another. A leader sends a round after every new connection with a
 follower's node, so that a follower which doubts learns again that it lacks nothing.
+
+An unbroken connection may be congested, so a follower is current only up to its leader's latest
+PING, which queues with the appends. After a broken connection or a late append, even a current
+follower passes reads on, for as long as its group stays awake without writes.
 """
 
 from __future__ import annotations

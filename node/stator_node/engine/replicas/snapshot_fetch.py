@@ -7,6 +7,10 @@ says how far it has come, so neither a crash nor another source or leader makes 
 
 Invariants: the record never claims more than is durable. Data beyond it stays until the file that
 replaces it is here. Nothing is written for a replica that has gone, or gets another snapshot.
+
+A snapshot does begin again after a merge or a restore's file, or when no peer's log reaches back to
+its beginning. Where two directories share no secret, the files get a temporary key that is never
+stored. The source's own table files would not do, because they hold other partitions.
 """
 
 from __future__ import annotations

@@ -12,6 +12,9 @@ RocksDB steps over tombstones one by one inside a single call, and rocksdict hol
 
 A prefix extractor would bound a reverse read too. But it enlarges the filters, and plain and
 encrypted keys need different prefixes.
+
+RocksDB sorts a write buffer's range deletions again after each new one. So a buffer is flushed when
+it holds 256, and each trim of a feed begins where the last one ended.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 `replicas/applying.py` bounds each log alone, but a pod may have thousands. Where their sum exceeds
 a budget, the largest logs are cut to an equal share. The sums are checked whenever the pod has
 applied a part of the budget, so a pod without writes does no work for them.
+
+Entries from before a restart count as empty, since measuring them would read every log. So a log
+can have twice its size for 15 minutes. No log is compacted by an entry, which would wake its group.
 """
 
 from __future__ import annotations

@@ -12,6 +12,9 @@ small requests. If its locks expire before it has decided, the next attempt is n
 
 An attempt with a token also claims that at its home, together with its first locks (the core's
 `tokens.py`). Only a retry could meet the claim, so the primary ends it later, along with others.
+
+A divided attempt evaluates its actions twice, and its locks can give other writes a conflict even
+if one partition has all its items.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A process has one such set, which all its HELLOs share and carry. So two processes know each other's
 before any other frame passes between them. The set only grows, and storage nodes store it.
+
+Two such nodes are still a majority of their old groups, and their machines may start again. One
+that finds its own id in a HELLO exits with `NodeExcluded`.
 """
 
 from __future__ import annotations

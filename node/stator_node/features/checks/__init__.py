@@ -41,4 +41,7 @@ Rejected:
 - Comparing again after a fixed time, because any lag can be longer.
 - Skipping items that were written recently, because a hot item would never be checked.
 - Locking items, because clients would wait.
+
+In one process, a damaged item stops its table's check. Keys that are appended to a collection wait
+for the next check, and fast inserts in its middle can make one overdue.
 """

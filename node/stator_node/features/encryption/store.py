@@ -6,6 +6,8 @@ Invariants: a key is in one of the two forms, never in both; no new plain byte r
 the deletion of a key that is there already.
 
 RocksDB's own encrypted environment is not used, because rocksdict does not expose it.
+
+A damaged block holds up the encryption of a plain directory until its replica is rebuilt.
 """
 
 from __future__ import annotations

@@ -8,6 +8,10 @@ record, so all of it goes first.
 No answer of a stream proves that an open shard has no further record. So a switch is safe only
 after a comparison of all items that began after the user asked to finish, and found nothing. A
 client's write, or another `finish`, makes that comparison void.
+
+A write that is delayed for over a third of the lease, or past its own retry, can replace a newer
+one. A lag that is estimated too low may let records be dropped. Only a comparison finds either. The
+progress must fit into one item, and takes up to 150 KB with 2,000 open shards.
 """
 
 from __future__ import annotations

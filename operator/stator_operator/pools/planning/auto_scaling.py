@@ -7,6 +7,10 @@ Invariants: a zone gets no further pod while its last one is awaited; one pod le
 only while all is whole; what is left then is well below the targets, for longer than any growth
 looks back; the condition names no figure that moves, so nothing is written at rest. An operator
 that remembers nothing waits again, which is slow and never wrong.
+
+An operator that restarts every hour never removes a pod. While replicas are copied, a rise in CPU
+time counts only as far as the operations have risen too, or draining a pod would add it again. A
+HorizontalPodAutoscaler would know nothing of disks, zones and drains.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ help, because it is on those volumes. So the pool lists its claims itself, with 
 others rely on while it is down.
 
 Invariant: the inventory names the UID that it was written for, so one with another UID is a copy.
+
+A claim that comes back with an empty volume counts as restored. A restore also brings back old
+marks on claims, so a mark alone never allows a deletion.
 """
 
 from __future__ import annotations

@@ -11,6 +11,9 @@ spec no longer names.
 Invariants: only a volume that holds nothing is deleted, so every partition keeps three copies; no
 drain begins before the spare pod serves, which proves the new class; the objects alone say how far
 it is, so the operator may restart and the spec may change again at any step.
+
+A few large partitions may pass the check of the size and still not fit. The drain then waits until
+the size is raised.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ A further one is added only if the volume of the one before is out of reach too,
 volume on the same lost machine is.
 
 The unreachable node is not given up to speed the repair, because its volume could then not return.
+
+A spare pod may take a zone's last room. The regular pod then waits for another machine.
 """
 
 from __future__ import annotations

@@ -20,6 +20,8 @@ A new clause is one function in the `CLAUSES` of `copies.py` or `endings.py`.
 - Vector indexes, triggers and Kinesis destinations that are removed before the end are not
   compared.
 - The archive is not searched for leftovers after the loss of a pool or a table.
+
+It does not check whether a throttle or a failed condition was right.
 """
 
 import asyncio

@@ -26,6 +26,8 @@ The replica's stream has no record of a copied item.
 Table files themselves are not sent, because each Region has its own data keys and table
 identifiers. The new Region checks the items' checksums, but does not parse them. When a change has
 waited twelve hours, the rest goes by items.
+
+The link between the Regions must carry the largest item in ten seconds.
 """
 
 from __future__ import annotations

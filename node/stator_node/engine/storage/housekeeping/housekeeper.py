@@ -2,6 +2,10 @@
 
 A round surveys the database, flushes the write buffers whose deletions matter, and compacts the
 ranges that are worth it. A database that nobody writes to costs one timer an hour.
+
+A step cannot be interrupted, so it can overlap with another zone's. A few large items that are
+deleted among many small ones can stay until RocksDB compacts them. A column with a damaged file is
+not compacted. RocksDB's periodic compaction is off, because it would run on all replicas at once.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ is over: in slices, without a sync, and only while the store is not behind. So a
 last minute or two, and writes of items never wait for metrics.
 Invariants: a point is in memory or in the store, never in both; memory and disk are bounded; hours
 are removed by their number and size, never by their age, so a clock that jumps empties nothing.
+
+The control role stores them because auto scaling and alarms act there, and a laptop has no
+Prometheus to ask.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ from stator_core.features.backups.archive.schedule import (
 )
 
 SLOW, IDLE = ArchivedLoad(100, 0.5), ArchivedLoad(5_000, 0)
-BASE_SECONDS, CHANGE_SECONDS = 1, 5  # to restore a gigabyte: see docs/backups/design.md
+BASE_SECONDS, CHANGE_SECONDS = 1, 5  # to restore a gigabyte
 
 
 def test_idle_tables_add_nothing():

@@ -7,6 +7,9 @@ is deleted only after segments and that object cover all that it does of any win
 Segments are made from the feeds. Making them from the stored bundles would double the requests, and
 joining the bundles' compressed parts would take a new format. A bundle for each table would make
 the requests grow with the busy tables.
+
+A damaged bundle ends the windows that depend on it until the next compaction. Without a supervisor
+nothing is compacted.
 """
 
 from __future__ import annotations
