@@ -1,6 +1,6 @@
 """A table's owner, `Table.owner`: the namespace of a team, `POOL`, or None if it has none.
 
-Its streams, backups, exports and its kept table copy it (docs/design/owners.md). Invariant: a team
+Its streams, backups, exports and its kept table copy it (docs/design/catalog.md). Invariant: a team
 reaches only what has its namespace as the owner.
 
 Each Region records its own owner of a global table. While another owner's deleted table of the same

@@ -1,4 +1,4 @@
-"""How copies of a table's description follow its record. See docs/design/revisions.md.
+"""How copies of a table's description follow its record. See docs/design/catalog.md.
 
 Invariants: a copy is made only from a committed record; of two descriptions, the greater revision
 wins, whole; a table or index serves before any client is told that it is ACTIVE.

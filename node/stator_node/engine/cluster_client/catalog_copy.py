@@ -1,6 +1,6 @@
 """A gateway's copy of the catalog, and what follows from the catalog for a request.
 
-`routing/catalog_reader.py` makes the copies. See docs/design/lookup.md.
+`routing/catalog_reader.py` makes the copies. See docs/design/catalog.md.
 
 If a partition refuses and the name has a new table by then, the client gets 503, because its
 request was authorized for the former one. Until its next read, a gateway may refuse the keys of a

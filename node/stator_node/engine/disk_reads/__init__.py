@@ -16,7 +16,7 @@ Background work awaits `background.load` before it reads, and other threads load
 promise holds only if it checks again after that wait whatever it had checked before.
 
 A wrong guess costs only time: the second try reads whatever is still missing on the event loop, and
-raises any error that a thread has ignored. See docs/design/disk-reads.md.
+raises any error that a thread has ignored. See docs/design/disks.md.
 
 These are still read on the event loop (`test_loop_reads.py` meets the first four):
 

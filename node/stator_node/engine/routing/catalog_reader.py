@@ -3,7 +3,7 @@
 It reads every second, and for requests that are about to be denied. Requests share reads, and reads
 are paced, so clients that keep asking for missing tables cost the system partition a bounded
 number. A gateway without links to that partition has the supervisor pass its reads on.
-Invariant: nobody is given a read that has already begun. See docs/design/lookup.md.
+Invariant: nobody is given a read that has already begun. See docs/design/catalog.md.
 """
 
 from __future__ import annotations

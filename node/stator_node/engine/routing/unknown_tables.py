@@ -3,7 +3,7 @@
 A gateway that was cut off or frozen, however briefly, may have missed a new table, index or stream.
 And any gateway may be asked for a new shard that another has heard of first, so the pods are polled
 for those. The stage stands before the authorization, so that the policy of a table which the read
-finds applies at once. See docs/design/lookup.md.
+finds applies at once. See docs/design/catalog.md.
 """
 
 from __future__ import annotations

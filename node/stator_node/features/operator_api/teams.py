@@ -1,4 +1,4 @@
-"""Records the teams' prefixes, and gives each new table its owner (docs/design/owners.md).
+"""Records the teams' prefixes, and gives each new table its owner (docs/design/catalog.md).
 
     teams/prefixes   a record of the control store, version 1: {"namespaces": by prefix}
 
