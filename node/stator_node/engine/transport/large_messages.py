@@ -3,6 +3,9 @@
 Only the JSON of items makes a message so large, and it compresses to about DynamoDB's size of those
 items (`stator_core.model.sizes`). So such a message neither fills a connection's queue nor keeps
 heartbeats waiting behind it.
+
+Such an item can block a node for a second. So the node first sends its peers BUSY, and they wait
+five seconds before they take its silence for a failure. Leases are not extended.
 """
 
 from __future__ import annotations

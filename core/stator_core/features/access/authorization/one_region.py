@@ -1,6 +1,9 @@
 """Picks the Region to authorize a request in, where all Regions are one and it finds no table.
 
 A client can then sign for any Region and reach the same, so the signature must not decide.
+
+Lists, alarms and new or missing tables count in the server's Region, or in the signed one if the
+caller's policies name it. A Deny of them holds whichever Region it names.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Invariant: both times that a client is shown can be restored, also with their fractions cut off,
 unless a wrong clock has made them unsure. Neither is in the future.
+
+The earliest restorable time is shown rounded down to a second, so a time in that second may count
+as the beginning of the window.
 """
 
 from __future__ import annotations

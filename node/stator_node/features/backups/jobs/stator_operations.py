@@ -1,4 +1,4 @@
-"""Stator's own operations on the archive. Their JSON: docs/backups/reference.md."""
+"""Stator's own operations on the archive. Their requests: docs/backups/reference.md."""
 
 from __future__ import annotations
 

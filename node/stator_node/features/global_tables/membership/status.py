@@ -1,4 +1,9 @@
-"""The answer of StatorDescribeReplication. docs/global-tables/reference.md has its members."""
+"""The answer of StatorDescribeReplication.
+
+It has `Region` and `Tables`. A table has a `State` and `Regions`, each with its own `State`. Both
+may have `TableId`, `Returned` after a merge, `WaitsFor` with a Region, and a `Trouble` with
+`Reason` and `Message`.
+"""
 
 from __future__ import annotations
 
