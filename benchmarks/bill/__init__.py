@@ -25,4 +25,13 @@ pods of such a turn. A turn's rate is lowered if it would fill over 85 % of the 
 
 Scrubs are timed apart, by `stored_items`, and the archive's objects by `full_objects`. The bill for
 a shorter RPO changes only the archive's requests.
+
+The bill interpolates between the turns' rates, and assumes no further gain beyond the last. A turn
+that overloads the machine is left out, unless all of its kind did.
+
+The page names the large errors. These small ones lower the bill: it leaves out the seeking of
+detours, the first scrub after a start or a split costs about twice as much, and scrubs cost a
+little more in a fuller pod. These raise it: a real gateway serves reads and writes in the same
+wake-ups, the small write buffers are flushed often, only the pings of a pod's time at rest grow
+with the pool, and the archive's full segments compress a little better than the measured ones.
 """

@@ -1,6 +1,8 @@
 """The small production pool is made by its page's steps, and serves its load with a zone lost.
 
 Each container's memory is limited to its request. With `-s`, the test prints what each has used.
+The page's figures are those of the thorough variant. It writes 200,000 items of 1 KB, fills up to
+5 GB with items of 350 KB, backs them up, and sends the load by HTTPS to the small items.
 """
 
 from __future__ import annotations

@@ -13,6 +13,9 @@ is set, the offset is this machine's own, and callers must timestamp and destroy
     wall clock f64 | agreed time f64, or NaN while the node does not know it
 
 Both are seconds since the epoch. A later release may append more.
+
+While a zone is down, nothing corrects a machine whose monotonic clock drifts with its wall clock.
+If both leap alike, that is believed for up to three seconds.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Timestamps never go back. Once a clock has been ahead, or has been set back, wri
 just above the newest timestamp until the clock reaches it. Their timestamps keep their order, but
 no longer say when they were made, so a restore to a time among them would be wrong. Such a span is
 recorded, and restores to a time in it are refused. Backups and the latest state need only the
-order.
+order. Timestamps from the future are recognized only while they are ahead.
 """
 
 from __future__ import annotations
@@ -31,7 +31,6 @@ class Unsure(NamedTuple):
     until: int
     noticed: int
     is_open: bool = True
-
 
 Spans = tuple[Unsure, ...]
 
