@@ -32,6 +32,7 @@ class Unsure(NamedTuple):
     noticed: int
     is_open: bool = True
 
+
 Spans = tuple[Unsure, ...]
 
 
