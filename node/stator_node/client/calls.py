@@ -134,8 +134,8 @@ class Call:
 
     def _unknown(self, cause: str) -> errors.OutcomeUnknown:
         return errors.OutcomeUnknown(
-            f"{self.operation} may or may not have taken effect. "
-            f"Read what it would have changed before you repeat it. {cause}"
+            f"{self.operation} may have taken effect, or may yet. "
+            f"Repeat it only with a condition, or if twice does no harm. {cause}"
         )
 
     def _may_retry(self, failure: Failure, policy: RetryPolicy) -> bool:

@@ -28,24 +28,21 @@ ITEM_WRITES: Final = """
 BatchExecuteStatement BatchWriteItem DeleteItem ExecuteStatement ExecuteTransaction PutItem
 TransactWriteItems UpdateItem
 """
-SETTINGS: Final = """
-TagResource UntagResource UpdateContinuousBackups UpdateContributorInsights
-UpdateGlobalTableSettings UpdateTableReplicaAutoScaling
-"""
 # Their requests always have a ClientToken.
 JOBS: Final = "ExportTableToPointInTime ImportTable StartBulkPutItems"
-TRANSITIONS: Final = """
+# Also those that look safe to repeat: a late first attempt would undo what the caller does next.
+CHANGES: Final = """
 CancelBulkOperation CreateBackup CreateGlobalTable CreateTable DeleteBackup DeleteResourcePolicy
 DeleteTable DisableKinesisStreamingDestination EnableKinesisStreamingDestination PutResourcePolicy
-RestoreTableFromBackup RestoreTableToPointInTime UpdateGlobalTable
-UpdateKinesisStreamingDestination UpdateTable UpdateTimeToLive
+RestoreTableFromBackup RestoreTableToPointInTime TagResource UntagResource UpdateContinuousBackups
+UpdateContributorInsights UpdateGlobalTable UpdateGlobalTableSettings
+UpdateKinesisStreamingDestination UpdateTable UpdateTableReplicaAutoScaling UpdateTimeToLive
 """
 EFFECTS: Final = {
     **dict.fromkeys(READS.split(), Effect.NONE),
     **dict.fromkeys(ITEM_WRITES.split(), Effect.DEDUPLICATED),
-    **dict.fromkeys(SETTINGS.split(), Effect.IDEMPOTENT),
     **dict.fromkeys(JOBS.split(), Effect.IDEMPOTENT),
-    **dict.fromkeys(TRANSITIONS.split(), Effect.UNREPEATABLE),
+    **dict.fromkeys(CHANGES.split(), Effect.UNREPEATABLE),
 }
 
 STATEMENTS_MEMBER: Final = {

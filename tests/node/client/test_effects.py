@@ -41,6 +41,8 @@ def test_reads_are_what_their_names_say():
         ("BatchExecuteStatement", {"Statements": [None]}, Effect.DEDUPLICATED),
         ("ExecuteTransaction", {"TransactStatements": (SELECT,)}, Effect.NONE),
         ("ExecuteTransaction", {"TransactStatements": [UPDATE]}, Effect.DEDUPLICATED),
+        ("TagResource", {}, Effect.UNREPEATABLE),
+        ("UpdateContinuousBackups", {}, Effect.UNREPEATABLE),
         ("SomethingNew", {}, Effect.UNREPEATABLE),
     ],
 )
