@@ -39,6 +39,7 @@ class GrpcLimits:
     stream_ending_seconds: float = 40.0  # At this age its client is asked to open another.
     stream_seconds_max: float = 60.0  # From this age on, none of its calls begins.
     stream_stop_seconds: float = 1.0  # the same, from the server's stop
+    paused_seconds_max: float = 1.5  # that a heartbeat may be late; then no call begins either
     stream_request_bytes_max: int = 8 * 1_048_576  # With more unanswered, a stream is not read.
     lane_bytes_max: int = 100 * 1_048_576  # for the answers of a lane
     held_bytes_max: int = 256 * 1_048_576  # by all streams together, and by all unary calls

@@ -172,6 +172,7 @@ class Exchange:
         if self._status is not None:
             return
         self._has_read = True
+        self._end_if_paused(self._gateway.monotonic())
         batch, date, signature, calls, next_bytes = read_batch(message)
         del message  # It may have megabytes, and so may each of its copies.
         metadata = self._metadata
@@ -236,12 +237,18 @@ class Exchange:
 
     def _tick(self) -> None:
         stream, now = self._stream, self._gateway.monotonic()
+        self._end_if_paused(now)
         if now >= stream.next_deadline or now >= stream.last_moment:
             stream.expire()
         if now >= self._heartbeat_at - TIMER_SECONDS_MIN:  # A timer may fire a little early.
             self._heartbeat_at = now + self._gateway.limits.heartbeat_seconds
             self._beat(now)
         self._set_timer()
+
+    def _end_if_paused(self, now: float) -> None:
+        """A timeout counts from a call's reading, and a pause may have used up its client's."""
+        if now > self._heartbeat_at + self._gateway.limits.paused_seconds_max:
+            self.end_within(0)
 
     def _beat(self, now: float) -> None:
         self._send_now()

@@ -136,11 +136,11 @@ def test_a_stop_does_not_wait_for_an_idle_client_that_ignores_it():
 
 
 def test_an_idle_stream_has_a_heartbeat_is_asked_to_end_and_then_ends():
-    clock = ManualClock()
+    clock, limits = ManualClock(), replace(HASTY, paused_seconds_max=60)
 
     async def run():
         async with (
-            running_endpoint(SmallTable(), limits=HASTY, clock=clock) as (_, address),
+            running_endpoint(SmallTable(), limits=limits, clock=clock) as (_, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             stream = RawStream(channel)
@@ -155,18 +155,19 @@ def test_an_idle_stream_has_a_heartbeat_is_asked_to_end_and_then_ends():
     asyncio.run(run())
 
 
-def test_a_server_that_was_frozen_begins_nothing_from_its_old_streams():
+@pytest.mark.parametrize("heartbeat_seconds, seconds", [(59, 60), (1, 3)])
+def test_a_server_that_was_frozen_begins_nothing_from_its_old_streams(heartbeat_seconds, seconds):
     table, clock = SmallTable(), ManualClock()
 
     async def run():
-        limits = GrpcLimits(heartbeat_seconds=30)
+        limits = GrpcLimits(heartbeat_seconds=heartbeat_seconds)
         async with (
             running_endpoint(table, limits=limits, clock=clock) as (_, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             stream = RawStream(channel)
             await stream.call.read()
-            clock.advance(60)
+            clock.advance(seconds)
             assert error_of((await stream.ask(call_of(1)))[0]) == "ServiceUnavailable"
             assert stream.messages[0].is_ending
 
