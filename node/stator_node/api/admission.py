@@ -17,8 +17,8 @@ That gives gRPC about half of the time, and moves its backlog here, where tables
 stream's batch needs several iterations to come and go, so beside one HTTP's turns are short.
 
 Invariants: a request that is refused was not begun; none is refused for its wait while its queue
-has fewer than `WAITING_MIN`, however slow the machine; time counts in ticks of a timer, so a pause
-of the process is one tick.
+has fewer than `WAITING_MIN`, however slow the machine, unless it is large and its queue is stuck;
+time counts in ticks of a timer, so a pause of the process is one tick.
 
 The newest are not always first, because patient clients would be refused although all could be
 served. Latency alone refuses nothing, because a pause would refuse clients that could be served. A
@@ -46,6 +46,7 @@ POLL_SECONDS: Final = 0.001  # while all who wait have their share under way
 TICK_SECONDS: Final = 0.1
 # With no answer for so long, what is under way waits for an election or a Region, and is no load.
 STALL_TICKS: Final = 4
+STUCK_TICKS: Final = 20  # Then a queue's large requests give way to those that wait to be read.
 WAIT_TICKS: Final = 50
 LATE_TICKS: Final = 10
 HURRY_TICKS: Final = 10  # after a client has given up
@@ -342,6 +343,11 @@ class Admission:
         while len(queue.waiting) > kept and self._ticks - queue.oldest().tick > WAIT_TICKS:
             self._refuse(queue.oldest())
 
+    def _refuse_large(self, queue: Queue) -> None:
+        for waiter in [waiter for waiter in queue.waiting if waiter.size > LARGE_BYTES]:
+            if self.arrivals.waiting and waiter.queue is queue:
+                self._refuse(waiter)
+
     def _tick(self, were_under_way: int) -> None:
         """Notice stalls, and refuse what has waited for too long.
 
@@ -359,6 +365,8 @@ class Admission:
             queue.stalled_ticks = 0 if has_moved else queue.stalled_ticks + 1
             if queue.stalled_ticks == STALL_TICKS:
                 queue.under_way.note_stall()
+            if queue.stalled_ticks >= STUCK_TICKS and self.arrivals.waiting:
+                self._refuse_large(queue)
             queue.hurried_ticks = max(0, queue.hurried_ticks - 1)
             self._refuse_overdue(queue, WAITING_MIN)
         self._refuse_overdue(self._turned_away, 0)

@@ -370,3 +370,18 @@ async def test_beside_a_streams_batches_turns_are_short_only_for_http(pool):
     assert len(pool.begun) == 43
     await asyncio.sleep(1)
     assert await begun_at_once("http") == 512
+
+
+@on_pool(rate=1)
+async def test_only_a_stuck_table_gives_up_the_room_of_its_large_requests(pool):
+    arrivals, batch = pool.admission.arrivals, Weight(LOAD_BYTES)
+    for table in ("Slow", "Stuck"):
+        for _ in range(10):
+            pool.send(table, batch, size=10 * MB)
+        await asyncio.sleep(3)
+        assert not pool.refused
+        claim = arrivals.claim(MB, list)
+        assert claim.granted_at is None
+        await asyncio.sleep(0.2 if table == "Stuck" else 10)
+        assert claim.granted_at is not None and bool(pool.refused) == (table == "Stuck")
+        arrivals.release(claim)

@@ -263,7 +263,7 @@ class Stream:
         budget = self._gateway.budget
         if lane.reserved_bytes == 0 and self.outbox.unsent_bytes == 0:
             # Like a connection of HTTP, a client that reads may always have one call under way.
-            return not (lane.is_budgeted and budget.is_overdrawn())
+            return not (lane.is_budgeted and budget.is_overdrawn(lane.waiting[0].answer_bytes_max))
         if self.outbox.is_full() or lane.reserved_bytes >= self._gateway.limits.lane_bytes_max:
             return False
         return budget.has_room_to_reserve() if lane.is_budgeted else not budget.is_spent()

@@ -32,9 +32,13 @@ class Budget:
     def is_spent(self) -> bool:
         return self.held_bytes >= self._bytes_max
 
-    def is_overdrawn(self) -> bool:
-        """Return whether even a stream that has nothing under way must wait for a large answer."""
-        return self.held_bytes + self.reserved_bytes >= 2 * self._bytes_max
+    def is_overdrawn(self, answer_bytes: int) -> bool:
+        """Return whether even a stream that has nothing under way must wait for such an answer.
+
+        A call leaves as much room as it takes, so batches that are stuck shut out no page.
+        """
+        wanted = self.reserved_bytes + 2 * answer_bytes if self.reserved_bytes else 0
+        return self.held_bytes + wanted > 2 * self._bytes_max
 
 
 class Outbox:

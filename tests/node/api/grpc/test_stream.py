@@ -187,8 +187,8 @@ async def test_streams_are_bounded_together_and_a_new_one_is_served_meanwhile():
     streams = [Stream(world.gateway) for _ in range(30)]
     for stream in streams:
         await world.send(*[call_of(n, "Scan") for n in range(30)], on=stream)
-    assert len(world.table.asked) == 20
-    for pending in world.pendings[:20]:
+    assert len(world.table.asked) == 18
+    for pending in world.pendings[:18]:
         pending.resolve(bytes(MB))
     world.table.later.clear()
     assert world.stream.has_room_for_calls()
@@ -198,6 +198,15 @@ async def test_streams_are_bounded_together_and_a_new_one_is_served_meanwhile():
     for stream in streams:
         stream.close()
     assert (world.gateway.budget.held_bytes, world.gateway.budget.reserved_bytes) == (0, 0)
+
+
+@in_a_loop
+async def test_batches_that_an_outage_holds_up_leave_room_for_another_streams_page():
+    world = World(pending=100, held_bytes_max=32 * MB)
+    for _ in range(12):
+        await world.send(call_of(1, "BatchGetItem", {"Keys": [{}] * 100}), on=Stream(world.gateway))
+    await world.send(call_of(1, "Query"))
+    assert world.table.asked[-1][0] == "Query"
 
 
 @in_a_loop
