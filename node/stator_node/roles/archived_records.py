@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -30,9 +30,9 @@ class ArchivedRecords:
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()
     # The records, with the text of each policy passed through a function.
     with_policies: Callable[[ByName, Callable[[str], str]], ByName] = lambda records, _: records
-    # Set for records that grant access. It takes those of the instant, the newest, and the texts of
-    # all policies, and returns the first without what the newest have taken away.
-    with_revocations: Callable[[ByName, ByName, Sequence[str]], ByName] | None = None
+    # Set for records that grant access. It takes those of the instant and later ones, and returns
+    # the first without what the later have taken away.
+    with_revocations: Callable[[ByName, ByName], ByName] | None = None
     # Set for records that guard items, which are then restored no later than these are known.
     # It takes a function to call at each change.
     watch: Callable[[Callable[[], None]], None] | None = None

@@ -14,6 +14,7 @@ import orjson
 
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.features.backups.requests import restore_all
+from stator_core.model.policies.documents import CLOSED
 from stator_core.model.replicas import lost_replicas
 from stator_core.model.tables.deleted import deletion_record, table_deleted
 from stator_core.model.tables.deletion import NO_END, Undeletion
@@ -27,13 +28,6 @@ UNFINISHED_PREFIX: Final = "stator-recovery."
 NAME_CHARACTERS_MAX: Final = 255
 KEPT_SECONDS_MIN: Final = 86_400  # A table that seems deleted may have been undeleted since.
 REPLACED: Final = "a recovery has copied it, and it stays until that is accepted"
-CLOSED: Final = {
-    "Effect": "Deny",
-    "Principal": "*",
-    "Action": "*",
-    "Resource": "*",
-    "Condition": {"StringNotEquals": {"aws:PrincipalType": "Account"}},
-}
 NOT_SERVING: Final = "the survivors of a lost quorum had it as deleted or unfinished"
 
 

@@ -38,6 +38,13 @@ ALLOW_ALL: Final = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}
 # A statement may stand for a whole document. The last one denies nobody whom another allows.
 DENY_ALL: Final[dict[str, Any]] = {"Effect": "Deny", "Action": "*", "Resource": "*"}
 DENY_EVERYBODY: Final[dict[str, Any]] = {**DENY_ALL, "Principal": "*"}
+CLOSED: Final[dict[str, Any]] = {  # to all but administrators
+    "Effect": "Deny",
+    "Principal": "*",
+    "Action": "*",
+    "Resource": "*",
+    "Condition": {"StringNotEquals": {"aws:PrincipalType": "Account"}},
+}
 TRUST_NOBODY: Final[dict[str, Any]] = {
     "Effect": "Deny",
     "Principal": {"Federated": "none"},

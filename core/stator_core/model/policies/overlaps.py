@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from stator_core.model.policies import documents, wildcards
@@ -54,15 +54,6 @@ def within(own: Sequence[Statement], others: Sequence[Statement]) -> list[Statem
 def narrowed(own: Sequence[Statement], others: Sequence[Statement]) -> list[Statement]:
     """Return statements that allow what both allow, and deny what either denies."""
     return within(own, others) + [each for each in denials(others) if each not in own]
-
-
-def reads_changed_tag(
-    texts: Iterable[str], tags: Mapping[str, str], others: Mapping[str, str]
-) -> bool:
-    """Return whether a policy reads a tag in which two differ. It may then grant or withhold."""
-    keys = "|".join(re.escape(key) for key, _ in tags.items() ^ others.items())
-    pattern = re.compile(rf"(Principal|Resource)Tag/({keys})(?!\w)", re.IGNORECASE)
-    return bool(keys) and any(map(pattern.search, texts))
 
 
 def _overlap(one: Statement, other: Statement) -> Statement | None:

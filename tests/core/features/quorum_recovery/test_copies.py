@@ -5,6 +5,7 @@ import json
 from core.features.quorum_recovery.surveys import MUSIC
 from stator_core.features.quorum_recovery import copies
 from stator_core.model.evidence.purges import period_over
+from stator_core.model.policies.documents import CLOSED
 from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill, ResourcePolicy, TableTrigger, TimeToLive
@@ -63,7 +64,7 @@ def test_the_copy_of_a_global_table_has_another_name_and_is_closed():
     copy = copy_of(SOURCE.changed(replication=Replication("eu-west-1", "group")))
 
     assert (copy.name, copy.replication, copy.replaces) == ("Music-recovered-plan", None, None)
-    assert json.loads(copy.policy_text(None))["Statement"] == [copies.CLOSED, DENY]
+    assert json.loads(copy.policy_text(None))["Statement"] == [CLOSED, DENY]
 
 
 def test_any_policy_can_be_closed():
@@ -72,7 +73,7 @@ def test_any_policy_can_be_closed():
 
     for guarded, kept in (source, [varying]), (MUSIC, []):
         document = json.loads(copies.closed(FILLED, guarded).policy_text(None))
-        assert document["Statement"] == [copies.CLOSED, *kept]
+        assert document["Statement"] == [CLOSED, *kept]
 
 
 def test_a_source_is_kept_without_an_end_and_a_deleted_tables_copy_for_a_day_at_least():

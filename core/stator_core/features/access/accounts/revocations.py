@@ -2,11 +2,14 @@
 
 Invariant: nobody may do what either state refuses. A later grant is left out, because it was not
 meant for the earlier items. Entities are matched by id, so a namesake keeps nothing alive.
+
+A user or role whose ARN or tags have changed is denied everything. Any policy may depend on those,
+also a declared one or a session's, which the archive does not have.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -27,7 +30,6 @@ from stator_core.model.policies.overlaps import (
     Statement,
     denials,
     narrowed,
-    reads_changed_tag,
     statements_of,
     text_of,
     within,
@@ -41,16 +43,14 @@ _NOTHING: Final[Statement] = {"Effect": "Allow", "NotAction": "*", "Resource": "
 Link = tuple[type[Group] | type[ManagedPolicy], str]  # what a holder names
 
 
-def with_revocations(
-    earlier: Iterable[Entity], later: Iterable[Entity], texts: Sequence[str]
-) -> list[Entity]:
-    """Return the entities to restore. `texts` are all policies that may read their tags."""
-    return [*_Revocations(Account.of("", earlier), Account.of("", later), texts).entities()]
+def with_revocations(earlier: Iterable[Entity], later: Iterable[Entity]) -> list[Entity]:
+    """Return the entities to restore."""
+    return [*_Revocations(Account.of("", earlier), Account.of("", later)).entities()]
 
 
 class _Revocations:
-    def __init__(self, then: Account, now: Account, texts: Sequence[str]) -> None:
-        self._then, self._now, self._texts = then, now, texts
+    def __init__(self, then: Account, now: Account) -> None:
+        self._then, self._now = then, now
         self._later = {_identity(each): each for each in now.entities()}
 
     def entities(self) -> Iterator[Entity]:
@@ -81,9 +81,8 @@ class _Revocations:
         inline = {name: within(each, allowed) for name, each in own.items()}
         more = within(_linked(self._then, lost), allowed)
         more += denials(_statements(self._now, later, gained))
-        if reads_changed_tag(self._texts, holder.tags, later.tags) or self._is_renamed(
-            holder, later
-        ):
+        is_same = (holder.arn(""), holder.tags) == (later.arn(""), later.tags)
+        if isinstance(holder, User | Role) and not is_same:
             more.append(DENY_ALL)
         for each in more:
             if not any(each in statements for statements in inline.values()):
@@ -98,11 +97,6 @@ class _Revocations:
         if isinstance(holder, User):
             return replace(holder, groups=tuple(g for g in holder.groups if (Group, g) not in lost))
         return holder
-
-    def _is_renamed(self, holder: Holder, later: Holder) -> bool:
-        """Return whether a policy names the holder's later ARN. A Deny of that would miss."""
-        named = f':{later.WORD}{later.path}{later.name}"'
-        return holder.arn("") != later.arn("") and any(named in each for each in self._texts)
 
     def _bounded(self, holder: Holder, later: Holder) -> Iterator[Entity]:
         """Yield the holder. If its boundary was replaced, it gets a new one within both."""

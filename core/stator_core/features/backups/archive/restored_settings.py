@@ -11,10 +11,11 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from stator_core.features.backups.archive.pool_plan import TablePlan, seconds_of
-from stator_core.model.policies.documents import DENY_EVERYBODY
+from stator_core.model.policies.documents import CLOSED, DENY_EVERYBODY
 from stator_core.model.policies.overlaps import (
+    Statement,
+    denials,
     narrowed,
-    reads_changed_tag,
     statements_of,
     text_of,
 )
@@ -38,24 +39,40 @@ def last_of(table: Table, newest: Iterable[Table], others: Iterable[Table]) -> l
     return own + sorted(later, key=lambda each: each.revision)[-1:]
 
 
-def with_revocations(table: Table, known: Descriptions, texts: Sequence[str]) -> Table:
-    """Narrow the policies of a table and its stream. `texts` are all that may read its tags."""
-    others = [*filter(None, [known.of_items]), *known.later]
-    is_retagged = any(reads_changed_tag(texts, dict(table.tags), dict(it.tags)) for it in others)
+def with_revocations(table: Table, known: Descriptions) -> Table:
+    """Narrow the policies of a table and its stream, and close either if its tags have changed."""
     policies = {each.stream_label: each for each in table.policies}
     for label in dict.fromkeys((None, table.latest_stream_label)):
         policy = table.policy_of(label)
         own = both = statements_of(table.policy_text(label), Kind.RESOURCE)
-        for other in others if label is None else known.later:  # A new stream has no old items.
+        # A new stream has no old items.
+        others = [known.of_items, *known.later] if known.of_items and not label else known.later
+        for other in others:
             both = narrowed(both, statements_of(other.policy_text(label), Kind.RESOURCE))
-        if is_retagged and label is None:
-            both = [*both, DENY_EVERYBODY]
+        if any(_is_retagged(table, other, label) for other in others):
+            both = _closed(both)
         if both and both != own:
             policy = policy or ResourcePolicy("", str(int(table.created * 1000)), label)
             policies[label] = replace(policy, document=text_of(both))
         elif not both:
             policies.pop(label, None)
     return table.changed(policies=tuple(policies.values()))
+
+
+def _is_retagged(table: Table, other: Table, label: str | None) -> bool:
+    if label is None:
+        return dict(table.tags) != dict(other.tags)
+    return label == other.latest_stream_label and dict(table.stream_tags) != dict(other.stream_tags)
+
+
+def _closed(statements: list[Statement]) -> list[Statement]:
+    """Refuse all whom a tag may concern, since the archive lacks some policies that may read it.
+
+    Administrators have no policies, so only the condition of a Deny here may concern them.
+    """
+    others = [each for each in statements if each != CLOSED]
+    concerns_all = any("Condition" in each for each in denials(others))
+    return [*others, DENY_EVERYBODY if concerns_all else CLOSED]
 
 
 def has_foreign_expiry(table: Table, plan: TablePlan, known: Descriptions) -> bool:

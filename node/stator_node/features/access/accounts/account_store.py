@@ -16,7 +16,7 @@ import asyncio
 import logging
 import secrets
 from collections import Counter, OrderedDict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -394,10 +394,10 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
     )
 
 
-def _with_revocations(archived: ByName, later: ByName, texts: Sequence[str]) -> ByName:
+def _with_revocations(archived: ByName, later: ByName) -> ByName:
     earlier = _entities(archived)
     records = {_SECRET: archived[_SECRET]}
-    for each in with_revocations(earlier.values(), _entities(later).values(), texts):
+    for each in with_revocations(earlier.values(), _entities(later).values()):
         place = f"{each.KIND}/{each.name}"
         is_same = earlier.get(place) == each
         records[place] = archived[place] if is_same else orjson.loads(orjson.dumps(each.members()))

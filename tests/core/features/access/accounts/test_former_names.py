@@ -98,6 +98,6 @@ def test_a_restore_keeps_the_names_that_were_given_up_before_and_after_its_insta
     def record(name, *bindings):
         return FormerName(name=name, id=name, held=ANN, bindings=bindings)
 
-    restored = with_revocations([record("a", "1")], [record("a", "2"), record("b", "3")], [])
+    restored = with_revocations([record("a", "1")], [record("a", "2"), record("b", "3")])
 
     assert sorted(restored, key=lambda it: it.name) == [record("a", "1", "2"), record("b", "3")]

@@ -67,31 +67,30 @@ STATES = {
 @pytest.mark.parametrize("then", STATES)
 def test_a_user_may_do_what_both_states_allow(then):
     for name, now in STATES.items():
-        restored = with_revocations(STATES[then], now, ())
+        restored = with_revocations(STATES[then], now)
         assert permitted(restored) == permitted(STATES[then]) & permitted(now), name
-    assert sorted(with_revocations(STATES[then], STATES[then], ()), key=str) == sorted(
+    assert sorted(with_revocations(STATES[then], STATES[then]), key=str) == sorted(
         STATES[then], key=str
     )
 
 
 def test_a_declared_policy_that_came_or_went_may_be_a_deny():
     states = [ann(inline=ALL)], [ann(inline=ALL, attached=("declared",))]
-    assert not permitted(with_revocations(*states, ()))
-    assert not permitted(with_revocations(*states[::-1], ()))
+    assert not permitted(with_revocations(*states))
+    assert not permitted(with_revocations(*states[::-1]))
 
 
-@pytest.mark.parametrize("key, expected", [("team", set()), ("teams", set(ACTIONS))])
-def test_a_changed_tag_refuses_a_user_only_if_a_policy_reads_it(key, expected):
-    texts = [document(allow(Condition={"StringEquals": {f"aws:PrincipalTag/{key}": "pay"}}))]
-    restored = with_revocations([ann(inline=ALL, tags={"team": "pay"})], [ann(inline=ALL)], texts)
-    assert permitted(restored) == expected
+@pytest.mark.parametrize(
+    "change", [{"tags": {}}, {"tags": {"team": "ops"}}, {"name": "anna"}, {"path": "/left/"}]
+)
+def test_a_user_or_role_with_another_arn_or_other_tags_is_refused(change):
+    user = ann(inline=ALL, tags={"team": "pay"})
+    trust = document({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}})
+    role = Role(name="r", id="AROA", trust=trust, tags=user.tags)
 
-
-def test_a_deny_of_a_user_s_later_name_is_not_escaped():
-    states = [ann(inline=ALL)], [replace(ann(inline=ALL), name="anna")]
-    texts = [document(deny(Principal={"AWS": "arn:aws:iam::123456789012:user/anna"}))]
-    assert permitted(with_revocations(*states, ())) == set(ACTIONS)
-    assert not permitted(with_revocations(*states, texts))
+    assert permitted(with_revocations([user], [user])) == set(ACTIONS)
+    assert not permitted(with_revocations([user], [replace(user, **change)]))
+    assert "Deny" in with_revocations([role], [replace(role, **change)])[0].inline["Restored"]
 
 
 def test_a_role_trusts_and_a_provider_serves_only_those_of_both_states():
@@ -102,8 +101,8 @@ def test_a_role_trusts_and_a_provider_serves_only_those_of_both_states():
         )
         return [Role(name="r", id="AROA", trust=trust), Provider(name="issuer", audiences=names)]
 
-    role, provider = with_revocations(state("ann", "bob"), state("bob", "eve"), ())
+    role, provider = with_revocations(state("ann", "bob"), state("bob", "eve"))
 
     (statement,) = json.loads(role.trust)["Statement"]
     assert (statement["Principal"]["AWS"][-4:], provider.audiences) == ("/bob", ("bob",))
-    assert with_revocations(state("ann"), [], ()) == []
+    assert with_revocations(state("ann"), []) == []

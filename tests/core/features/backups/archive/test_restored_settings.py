@@ -1,11 +1,14 @@
 """The policies and the time to live of a table in a restored pool."""
 
+import json
+
 import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.features.backups.archive import restored_settings
 from stator_core.features.backups.archive.pool_plan import TablePlan
 from stator_core.features.backups.archive.restored_settings import Descriptions
+from stator_core.model.policies.documents import CLOSED, DENY_EVERYBODY
 from stator_core.model.tables.table import (
     KeyAttribute,
     KeySchema,
@@ -13,7 +16,7 @@ from stator_core.model.tables.table import (
     Table,
     TimeToLive,
 )
-from support.access.access_policies import allow, document
+from support.access.access_policies import allow, deny, document
 
 KEY = (KeyAttribute("pk", "S"),)
 PLAIN = Table("a", 1, "id", "arn", KeySchema(KEY), KEY, 1.0, "ACTIVE", latest_stream_label="s")
@@ -33,11 +36,25 @@ def test_a_deleted_policy_grants_nothing_but_a_stream_owes_nothing_to_older_item
     table = PLAIN.changed(policies=policies)
 
     def restored(of_items, later):
-        return restored_settings.with_revocations(table, Descriptions(of_items, [later]), ())
+        return restored_settings.with_revocations(table, Descriptions(of_items, [later]))
 
     assert restored(table, table) == table
     assert restored(None, PLAIN).policies == ()
     assert restored(PLAIN, table).policies == policies[:1]
+
+
+@pytest.mark.parametrize("tags, label", [("tags", None), ("stream_tags", "s")])
+def test_other_tags_close_a_table_or_stream_to_all_whom_they_may_concern(tags, label):
+    def last_statement(table):
+        known = Descriptions(None, [table.changed(**{tags: (("open", "no"),)})])
+        (policy,) = restored_settings.with_revocations(table, known).policies
+        assert policy.stream_label == label
+        return json.loads(policy.document)["Statement"][-1]
+
+    text = document(deny(Principal="*", Condition={"Null": {"aws:ResourceTag/open": "false"}}))
+    guarded = PLAIN.changed(policies=(ResourcePolicy(text, "1", label),))
+
+    assert (last_statement(PLAIN), last_statement(guarded)) == (CLOSED, DENY_EVERYBODY)
 
 
 @pytest.mark.parametrize("seconds, is_foreign", [(9, True), (10, False)])

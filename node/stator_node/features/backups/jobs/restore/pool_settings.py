@@ -46,12 +46,10 @@ def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRe
             warnings.append(f"Not restored: {name}, whose pool key is declared lost.")
         else:
             opened[name], latest[name] = then, now
-    texts = [text for _, text in policies(record.tables, opened, records)]
-    texts += [text for _, text in policies(history.newest.tables, latest, records)]
-    warnings += _revoke(opened, latest, texts, records)
+    warnings += _revoke(opened, latest, records)
     warnings += follow_streams(opened, record.tables, records)
     tables = {each.name: each for each in record.tables}
-    warnings += _fit_tables(tables, plans, history, texts)
+    warnings += _fit_tables(tables, plans, history)
     return Settings(replace(record, tables=tuple(tables.values())), opened, warnings)
 
 
@@ -65,12 +63,12 @@ def policies(
 
 
 def _revoke(
-    opened: dict[str, ByName], latest: dict[str, ByName], texts: list[str], records: ControlRecords
+    opened: dict[str, ByName], latest: dict[str, ByName], records: ControlRecords
 ) -> list[str]:
     changed: list[str] = []
     for kind, then in opened.items():
         if revoke := records.kinds[kind].with_revocations:
-            opened[kind] = revoke(then, latest[kind], texts)
+            opened[kind] = revoke(then, latest[kind])
             changed += (name for name in then if then[name] != opened[kind].get(name))
     text = f"These were deleted or restricted after that time, and stay so: {some(changed)}."
     return [text] if changed else []
@@ -99,13 +97,13 @@ def follow_streams(
 
 
 def _fit_tables(
-    tables: dict[str, Table], plans: Sequence[TablePlan], history: History, texts: list[str]
+    tables: dict[str, Table], plans: Sequence[TablePlan], history: History
 ) -> Iterator[str]:
     narrowed, unexpiring = [], []
     planned = {each.name: each for each in plans}
     for name, table in tables.items():
         known = history.descriptions[name]
-        tables[name] = fitted = restored_settings.with_revocations(table, known, texts)
+        tables[name] = fitted = restored_settings.with_revocations(table, known)
         if fitted != table:
             narrowed.append(name)
         if name in planned and restored_settings.has_foreign_expiry(table, planned[name], known):

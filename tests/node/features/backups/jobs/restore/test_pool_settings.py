@@ -178,6 +178,38 @@ async def test_a_tag_that_a_policy_reads_is_not_put_back_in_force():
     assert effects(pool) == ["Deny"]
 
 
+@pytest.mark.parametrize(
+    "operation, change",
+    [
+        ("UpdateUser", {"NewUserName": "anna"}),
+        ("UpdateUser", {"NewPath": "/left/"}),
+        ("UntagUser", {"TagKeys": ["oncall"]}),
+    ],
+)
+@in_virtual_time
+async def test_a_user_whose_arn_or_tags_have_changed_is_refused_and_named(operation, change):
+    old = await ArchivedPool().make("Pay")
+    old.iam("CreateUser", UserName="ann", Tags=[{"Key": "oncall", "Value": "yes"}])
+    then = await a_time(old)
+    old.iam(operation, UserName="ann", **change)
+
+    pool, warnings = await restored(old, **then)
+
+    assert "users/ann" in warnings
+    assert "Deny" in str(pool.iam("GetUserPolicy", UserName="ann", PolicyName="Restored"))
+
+
+@in_virtual_time
+async def test_a_retagged_table_is_closed_because_a_declared_policy_may_read_the_tag():
+    old = await ArchivedPool().make("Pay", Tags=[{"Key": "open", "Value": "yes"}])
+    then = await a_time(old)
+    await old.call("UntagResource", ResourceArn=old.tables["Pay"].arn, TagKeys=["open"])
+
+    pool, warnings = await restored(old, **then)
+
+    assert (effects(pool), "The policies of Pay" in warnings) == (["Deny"], True)
+
+
 @in_virtual_time
 async def test_records_that_a_wrong_clock_has_dated_ahead_are_restored():
     old = await ArchivedPool().make("Pay")
