@@ -129,7 +129,7 @@ def warnings(planned: Plan, archived: Mapping[str, float] | None) -> Iterator[st
     left_out = (table for table in planned.tables if table.outcome is Outcome.LEFT_OUT)
     if names := [table.table.name for table in left_out if not lacks_data(table)]:
         yield f"These deleted or unfinished tables cannot be read, and are left out: {some(names)}."
-    if names := [table.table.name for table in planned.copied if table.has_gaps]:
+    if names := [table.table.name for table in planned.copied if table.gaps]:
         yield f"Part of {some(names)} has no surviving replica, and loses ALL its items."
     if planned.copied:
         yield (
@@ -173,8 +173,7 @@ def _of_archive(tables: Sequence[TablePlan], archived: Mapping[str, float] | Non
 
 def missing_since(table: Table, sources: Iterable[Source]) -> float:
     """Return the time from which a table's writes may be missing, or 0 for the beginning."""
-    times = (max(source.seconds, table.created) if source.newest else 0.0 for source in sources)
-    return min(times) if not table.is_being_filled else 0.0
+    return 0.0 if table.is_being_filled else min(source.seconds for source in sources)
 
 
 def of_plan(planned: Plan, archived: Mapping[str, float] | None) -> Json:
@@ -221,8 +220,6 @@ def _table(planned: TablePlan, plan_id: str, archived: Mapping[str, float]) -> J
 def _partition(named: NamedLoss, planned: Plan) -> Json:
     hashes, survivor = named.loss.range, named.loss.survivor
     since = milliseconds_of(survivor.applied_until) / 1000 if survivor else 0
-    if survivor and named.table:
-        since = max(since, named.table.created)
     if _is_refilled(named):
         outcome = "REFILLED"
     elif survivor is not None:

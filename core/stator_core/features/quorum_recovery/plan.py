@@ -43,8 +43,9 @@ class TablePlan(NamedTuple):
     outcome: Outcome
 
     @property
-    def has_gaps(self) -> bool:
-        return not all(source.newest for source in self.sources)
+    def gaps(self) -> list[tuple[str, str]]:
+        """The ranges of keys that no survivor has."""
+        return [(source.start, source.end) for source in self.sources if not source.newest]
 
     @property
     def size(self) -> int:
@@ -77,7 +78,8 @@ class Plan:
         lost = [(named.name, named.loss.range, _place(named.loss)) for named in self.losses]
         nodes = [node.node_id for node in self.lost_nodes]
         earlier = [known.plan_id for known in self.recoveries]
-        shown = self.surveys[0].incarnation, nodes, lost, earlier, self.accepts_empty
+        tables = [(each.table.identifier, each.outcome, each.gaps) for each in self.tables]
+        shown = self.surveys[0].incarnation, nodes, lost, tables, earlier, self.accepts_empty
         return hashlib.sha256(repr(shown).encode()).hexdigest()[: recovery.PLAN_ID_DIGITS]
 
     @property

@@ -76,3 +76,12 @@ def test_one_rewound_volume_is_to_be_replaced_and_not_recovered_from():
     refusal, advice = answers.obstacles(planned)
 
     assert "none needs recovery" in refusal and "of a were put back" in advice
+
+
+def test_writes_from_before_an_undeletion_may_be_missing():
+    undeleted = MUSIC.changed(created=200.0, recovery_days=35)
+
+    answer = shown(*LONE, archived={MUSIC.table_id: 150.0}, tables=(undeleted,))
+
+    assert {each["MissingSince"] for each in answer["Tables"] + answer["Partitions"]} == {100}
+    assert "archive reaches further" in str(answer["Warnings"])

@@ -14,7 +14,7 @@ from core.features.quorum_recovery.surveys import (
 from stator_core.engine.system_partition.birth import successor_of
 from stator_core.features.quorum_recovery.plan import Outcome, plan, under_way
 from stator_core.features.quorum_recovery.recovery import Recovery, Scope, Seal
-from stator_core.features.quorum_recovery.survey import Survey
+from stator_core.features.quorum_recovery.survey import Condition, Survey
 
 OTHER = MUSIC.changed(name="Other", identifier=50, table_id="other")
 HEALTHY = [*system_on("ade", "ade"), *(replica(key, 9, "ade", identifier=50) for key in "ade")]
@@ -64,6 +64,18 @@ def test_the_id_changes_with_what_is_lost_and_after_a_cancellation():
 
     assert len({each.plan_id for each in plans}) == 4
     assert planned(*HEALTHY, replica("a", size=5), room_bytes=9).plan_id == plans[0].plan_id
+
+
+def test_the_id_changes_with_what_is_left_out_and_with_each_gap():
+    def plan_id(*music):
+        return planned(*system_on("a"), *HEALTHY[3:], *music, accepts_empty=True).plan_id
+
+    def halves(low):
+        return replica("a", hashes=LOW, condition=low), replica("a", 2, hashes=HIGH)
+
+    ids = {plan_id(*halves(condition)) for condition in Condition}
+
+    assert len(ids) == len(Condition)
 
 
 def test_a_table_that_is_being_recovered_is_not_planned_again():

@@ -42,6 +42,7 @@ from stator_node.features.quorum_recovery.reach import Reach
 
 PRIMARY_SECONDS: Final = 8.0
 TRACES_SECONDS: Final = 300.0  # It reads all the logs of a node.
+LEFT_OUT: Final = "{}: it is left out, and the acceptance deletes what the survivors have of it."
 
 
 async def sealed_surveys(reach: Reach, confirmed: Recovery) -> list[Survey]:
@@ -74,7 +75,8 @@ async def fix(
             for table in copies.latest_tables(known, 0, ())
             if table.identifier in confirmed.tables
         ]
-    planned = _table_plans(confirmed, tables, surveys)
+    decided = _table_plans(confirmed, tables, surveys)
+    planned = [table for table in decided if table.outcome is not Outcome.LEFT_OUT]
     read = [source for table in planned for source in table.sources]
     by_identifier = {table.identifier: table for table in (*known, *tables)}
     resolution = await _resolution(
@@ -95,6 +97,11 @@ async def fix(
         if (identifier := identifier_of(touched.key)) in by_identifier
     ]
     facts = job.facts
+    facts["notes"] = [
+        LEFT_OUT.format(table.table.name + ("" if table.serves else plan.OF_DELETED))
+        for table in decided
+        if table.outcome is Outcome.LEFT_OUT
+    ]
     if len(doubtful) > LISTED_MAX:
         facts["notes"].append(f"{len(doubtful):,} items are doubtful, and {LISTED_MAX} are listed.")
     facts["doubtful"] = doubtful[:LISTED_MAX]
@@ -144,7 +151,7 @@ def _table_plans(
             raise ServiceUnavailable(
                 f"the survivors of {table.table.name} lack {lacking}: bring that back, or cancel"
             )
-    return [table for table in planned if table.outcome is not Outcome.LEFT_OUT]
+    return planned
 
 
 def _planned_copy(planned: TablePlan, plan_id: str) -> PlannedCopy:

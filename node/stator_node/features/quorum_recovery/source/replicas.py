@@ -71,6 +71,8 @@ class Replicas:
         # Entries from after a volume's return must not hide that earlier ones are missing.
         if (copied_at := self._node.rewound_to()) is not None:
             stamps = min(stamps[0], last := stamp_at(int(copied_at * 1000))), min(stamps[1], last)
+        if hosted.state is not None and hosted.state.table.is_being_filled:
+            stamps = 0, stamps[1]  # The items that it has yet to get are of any age.
         return Survivor(
             self._host.node_id,
             hosted.replica_id,

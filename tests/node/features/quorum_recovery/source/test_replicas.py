@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from simulation.product.stories import KEYS
-from simulation.quorum_recovery.losing import POOL
+from simulation.product.stories import KEYS, begin_copy
+from simulation.quorum_recovery.losing import POOL, TABLES
 from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
@@ -78,3 +78,19 @@ def test_the_plan_counts_the_items_of_a_replica_that_starts_sealed_and_is_not_me
         assert table["Bytes"] > 19 * 5000
 
     follow(story, POOL)
+
+
+def test_a_survivor_that_missed_the_end_of_a_fill_may_lack_any_item(follow):
+    async def story(pool):
+        await begin_copy(pool, "import")
+        await pool.until_stored("Copy", 1)
+        survivor, *lost = pool.holders("Copy")
+        with survivor.down():
+            await pool.active("Copy")
+            pool.lose(lost)
+
+        plan = await pool.planned()
+
+        assert [each["MissingSince"] for each in plan["Tables"]] == [None]
+
+    follow(story, TABLES)
