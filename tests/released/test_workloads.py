@@ -218,6 +218,15 @@ def test_the_metrics_keep_their_types_and_labels(opened):
     assert narrowings(then, dict(surface.of_metrics(page))) == {}
 
 
+def test_it_may_be_a_copy_until_it_takes_its_outside_archive_over(opened):
+    server = Archived(opened.server, None)
+    is_shared = lambda: "stator archive take-over" in server.command("archive", "status").err
+
+    story.wait_until(is_shared, "the report")
+    assert server.command("archive", "take-over").code == 0
+    assert not is_shared()
+
+
 @pytest.mark.parametrize(
     "recording", recordings(**{"one-process": [pytest.mark.long, pytest.mark.thorough]})
 )

@@ -15,6 +15,7 @@ from stator_core.model.keys.key_format import successor
 from stator_core.model.tables.table import Table
 from stator_node import machine
 from stator_node.engine.tables.catalog import IDENTIFIERS_KEY, read_descriptors
+from stator_node.features.backups.archive.management.record import UNKNOWN_HOME
 from stator_node.interfaces import ItemStore, Operation
 
 Writes = Iterator[list[Operation]]
@@ -70,6 +71,16 @@ def archive_interval(store: ItemStore) -> Writes:
     key = b"archive-interval/default"
     if store.get_from("meta", key) is None and store.get_from("meta", IDENTIFIERS_KEY) is not None:
         yield [written(key, {"version": 1, "record": {"seconds": INTERVAL_SECONDS}})]
+
+
+def archive_home(store: ItemStore) -> Writes:
+    """Record that a directory which has archived may be a copy. No release noted where it ran."""
+    key, new = b"archive/claims", {"version": 1, "claims": [], "wary_seconds": 0}
+    if store.get_from("meta", b"archive/owner") is None:
+        return
+    claims = new if store.get_from("meta", key) is None else dict(read(store, key)).get(key)
+    if claims is not None and "home" not in claims:
+        yield [written(key, claims | {"home": [*UNKNOWN_HOME]})]
 
 
 def first_checks(store: ItemStore) -> Writes:

@@ -29,4 +29,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "owners": "stator_node.migrations.owners:changes",
     "revisions": "stator_node.migrations.catalog:revisions",
     "excluded nodes": "stator_node.migrations.excluded_nodes:changes",
+    "archive home": "stator_node.migrations.feature_records:archive_home",
 }

@@ -10,18 +10,23 @@ from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.features.checks import records as checks
 from stator_core.model.formats import item_format
 from stator_core.model.tables import table
+from stator_node.engine.object_store.settings import StoreSettings
 from stator_node.engine.storage.records import Records
 from stator_node.features.backups.archive.management.interval import Interval
 from stator_node.features.backups.archive.management.record import ArchiveRecord
+from stator_node.features.backups.archive.management.removal import Claims
 from stator_node.features.backups.jobs.facts import EXPORT, IMPORT, RESTORE
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.restore.restores import copied
 from stator_node.features.backups.jobs.transfer.import_run import Progress
+from stator_node.features.backups.wiring.control import home_of
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.migrations import control_records
+from support.backups.memory_store import MemoryBucket
 from support.engine.scripted_links import music
 from support.one_node import table_body
 from support.table_bodies import active, index
+from support.virtual_hosts import in_virtual_time
 
 TARGET = {"url": "http://q", "protocol": "sqs", "timeout_seconds": 30.0, "headers": "e30="}
 SHARE = {"name": "rows.csv", "size": 21, "rows": 2, "bytes_read": 21, "imported": 2, "errors": 0}
@@ -169,3 +174,26 @@ def test_a_damaged_record_is_left_to_its_reader():
     control_records.migrate(store)
 
     assert store.get_from("meta", b"job/restore/one") == b"damaged"
+
+
+@pytest.mark.parametrize("claims", [None, {"version": 1, "claims": [[7, 2]], "wary_seconds": 0}])
+@pytest.mark.parametrize("archive, is_alone", [("outside", False), ("inside", True), ("pod", True)])
+@in_virtual_time
+async def test_a_directory_may_be_a_copy_if_its_archive_is_outside(
+    claims, archive, is_alone, tmp_path
+):
+    owner = {"archive/owner": {"version": 1, "owner": "o", "is_lost": False}}
+    record = ArchiveRecord(migrated(owner | ({"archive/claims": claims} if claims else {})))
+    upgraded = Claims(record, MemoryBucket(), ManualClock())
+    if archive != "pod":
+        place = tmp_path / "archive" if archive == "inside" else tmp_path.parent / "archive"
+        upgraded.home = home_of(tmp_path, StoreSettings(place.as_uri(), tmp_path, tmp_path))
+
+    assert (await upgraded.is_alone(), record.is_shared) == (is_alone, not is_alone)
+    assert record.claims == ([(7, 2)] if claims else [])
+    await upgraded.take_over()
+    upgraded.check_unshared()
+
+
+def test_a_directory_that_has_never_archived_is_no_copy():
+    assert ArchiveRecord(migrated({"function/f": {"version": 1, "record": TARGET}})).home is None

@@ -54,4 +54,4 @@ def home_of(folder: Path, store: StoreSettings) -> Home:
         store = replace(store, archive=archive.as_uri())
         has_archive = archive.is_relative_to(folder)  # Then so has any copy, even at this path.
     directory = str(folder) if has_archive else f"{folder.stat().st_ino}:{folder}"
-    return Home(directory, store.fingerprint.partition("-")[0])
+    return Home(directory, store.fingerprint.partition("-")[0], has_archive)

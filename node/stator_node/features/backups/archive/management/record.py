@@ -40,6 +40,16 @@ class Home(NamedTuple):
 
     directory: str  # its path, and its inode unless it contains the archive
     archive: str  # the checksum of the URL
+    has_archive: bool = False  # The archive lies within the directory.
+
+    def may_share_with(self, last: Home | None) -> bool:
+        """Return whether a directory that has last run elsewhere may still use this archive."""
+        if last == UNKNOWN_HOME:
+            return not self.has_archive
+        return last is not None and last.archive == self.archive
+
+
+UNKNOWN_HOME = Home("", "")  # It has archived, and nothing says where it ran.
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,8 +27,8 @@ CLAIMS_PER_LOOK = 15  # Claims are also read before a removal, and each time whi
 WARY_SECONDS = 3600.0
 RUNS_KEPT = 32
 SHARED = (
-    "a copy of this server's data, or its original, has used the same archive and may need its "
-    "backups, so nothing is removed from it: discard the other or give it another archive, and "
+    "a copy of this server's data, or its original, may use the same archive and need its "
+    "backups, so nothing is removed from it: discard any other or give it another archive, and "
     "then run `stator archive take-over`"
 )
 
@@ -98,7 +98,7 @@ class Claims:
         record, home, last = self._record, self.home, self._record.home
         if home is None or home == last or not record.owner:
             return
-        if last is not None and last.archive == home.archive:
+        if home.may_share_with(last):
             self._note_other(home)
         else:
             record.save_sharing(record.wary_seconds, home, is_shared=record.is_shared)
