@@ -13,7 +13,6 @@ import pytest
 from support.api.item_table import FAILED_CONDITION, ItemTable, enveloped, invalid
 
 EXPRESSION_BYTES_MAX = 4096
-OPERATORS_MAX = 300
 PATH_ELEMENTS_MAX = 32
 
 

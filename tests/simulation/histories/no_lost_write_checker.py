@@ -24,7 +24,6 @@ from simulation.promise import PromiseBroken
 
 ABSENT = "(absent)"
 NEVER = 1 << 80
-READS_ONLY = {"read"}
 REGISTER = {"read", "write", "put_if_absent", "compare_and_set", "delete"}
 COUNTER = {"read", "add"}
 

@@ -20,7 +20,6 @@ from support.engine.placement_invariants import leader_node
 from support.engine.placement_world import GIB, Group, PlannedCluster
 from support.engine.plans import explain, plan
 
-RANGE_CHANGES = (SplitPartition, MergePartitions)
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 
