@@ -15,6 +15,7 @@ import contextlib
 import logging
 import os
 import random
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -74,7 +75,7 @@ logger = logging.getLogger(__name__)
 
 GATEWAY_ZONE = "zone-1"
 NEWS_SECONDS_MAX = 10.0
-LOOK_SECONDS = 0.25
+LOOK_SECONDS = 1.0
 # On one machine a lost process is back in a moment or its directory is gone: no need to wait long.
 CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
 
@@ -180,26 +181,20 @@ def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
     return found.pop() if found else control.folder_id
 
 
-class LostNodes:
-    """Nodes whose directories were emptied: given up, as soon as that can be put on record."""
+async def give_up_displaced(
+    membership: Membership, started: Mapping[str, tuple[str, Address]]
+) -> None:
+    """Keep giving up each node whose directory holds another now. `started` is by zone.
 
-    def __init__(self) -> None:
-        self._names: list[str] = []
-        self._news = asyncio.Event()
+    No loss is remembered, because a directory may be put back before anything can be recorded.
+    """
 
-    def __call__(self, node_id: str) -> None:
-        self._names.append(node_id)
-        self._news.set()
+    def look() -> None:
+        with contextlib.suppress(StorageFailed):
+            for zone, (node_id, address) in started.items():
+                membership.give_up_all_but(node_id, zone, address)
 
-    async def give_up(self, membership: Membership) -> None:
-        """Give up each lost node as it is reported, until cancelled."""
-        while await self._news.wait():
-            with contextlib.suppress(StorageFailed):
-                while self._names:
-                    membership.give_up(self._names[-1])
-                    self._names.pop()
-                self._news.clear()
-            await asyncio.sleep(LOOK_SECONDS)
+    await periodic.every(LOOK_SECONDS, look)
 
 
 def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
@@ -243,14 +238,13 @@ class _Zones:
         links = SupervisorLinks(hello, clock, random.Random().random, tls=for_connecting(tls))
         links.compression = LinkCompression() if settings.link_compression else None
         self._view = ClusterView(links, clock, GATEWAY_ZONE)
-        self._record, self._lost = ClusterFileWriter(folder, hello, tls), LostNodes()
+        self._record = ClusterFileWriter(folder, hello, tls)
         options = node_flags(settings, features)
         self._processes = NodeProcesses(
             folders_of(settings.folder, settings.zones),
             cluster_id,
             self._record.content.nodes,
             self._joined,
-            self._lost,
             tls=tls,
             options=options,
         )
@@ -361,7 +355,7 @@ class _Zones:
         )
         role, partition_calls = control.role, control.data.partition_calls
         self._processes.may_replace = partial(is_dispensable, control.data)
-        role.run(partial(self._lost.give_up, control.data.supervisor.membership))
+        role.run(partial(give_up_displaced, control.data.supervisor.membership, self._started))
         role.run(partial(self._end_with, leadership, ended))
         role.at_start(partial(self._record.serve, control.server))
         for moment in (role.at_start, role.at_stop):

@@ -70,14 +70,13 @@ class NodeProcesses:
         cluster_id: str,
         before: Mapping[str, Place],
         joined: Callable[[str, str, Address], None],
-        lost: Callable[[str], None],
         stop_seconds: float = STOP_SECONDS,
         tls: TlsFiles | None = None,
         options: Sequence[str] = (),
     ) -> None:
         """`folders` has each zone's directory, and `before` who its pod was at the last start.
 
-        `joined(node_id, zone, address)` and `lost(node_id)`: its directory was emptied. A process
+        `joined(node_id, zone, address)` is called whenever one is ready. A process
         that has not ended `stop_seconds` after it was asked to is killed. `options` are further
         words of their command lines.
         """
@@ -85,7 +84,6 @@ class NodeProcesses:
         self.may_replace: Callable[[str], bool] = lambda _: False  # by node id
         self._cluster_id = cluster_id
         self._joined = joined
-        self._lost = lost
         self._stopping = False
         self._stop_seconds = stop_seconds
         self._tls = tls
@@ -206,8 +204,6 @@ class NodeProcesses:
         node_id, host, port = found[1], found[2], int(found[3])
         if each.node_id is not None:
             self.on_note(of_ended_node(each.node_id, each.zone, None))
-        if each.node_id is not None and each.node_id != node_id:
-            self._lost(each.node_id)  # Its directory was emptied: it is another node now.
         each.node_id, each.port = node_id, port
         self._joined(node_id, each.zone, Address(host, port))
 

@@ -12,7 +12,7 @@ import pytest
 
 from cluster.copies import assert_copies_agree, items_of
 from cluster.load import under_load, write_much
-from cluster.zones import TABLE, Zones
+from cluster.zones import TABLE, ZONES, Zones
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from support.blackbox import Connection, wait_for
 from support.storage.damaged_files import flip
@@ -43,6 +43,35 @@ def test_a_lost_disk_comes_back_as_another_node(zones: Zones, tmp_path: Path) ->
                 "zone-2",
                 "zone-3",
             ]
+
+
+@pytest.mark.parametrize("lost", [("zone-2", "zone-3"), ("zone-3",)], ids=["leaderless", "led"])
+def test_directories_that_are_put_back_are_the_nodes_again(clusters, zones: Zones, lost) -> None:
+    def move(source: Path, target: Path) -> None:
+        target.mkdir(exist_ok=True)
+        for path in [each for each in source.iterdir() if each.name != "LOCK"]:
+            path.rename(target / path.name)
+
+    def states() -> dict[str, str]:
+        return {node["node_id"]: node["state"] for node in zones.status()["nodes"]}
+
+    before = {zones.node_id(zone): "ALIVE" for zone in ZONES}
+    gone = zones.node_id(lost[0])
+    with zones.held_down(*lost):
+        for zone in lost:
+            move(zones.node_folder(zone), zones.folder / zone)
+    wait_for(lambda: before.keys().isdisjoint(map(zones.node_id, lost)), "new nodes", 30)
+    if len(lost) == 1:
+        wait_for(lambda: gone not in states(), "a node given up", 60)
+    with zones.held_down(*lost):
+        for zone in lost:
+            zones.lose_disk(zone)
+            move(zones.folder / zone, zones.node_folder(zone))
+
+    wait_for(lambda: states() == before, "the first nodes, and no others", 40)
+    zones.wait_until_whole()
+    zones.create_table("Later")
+    clusters.end()  # The other tests expect one table.
 
 
 @pytest.mark.thorough

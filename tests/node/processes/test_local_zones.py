@@ -10,6 +10,8 @@ import pytest
 
 from stator_node.cli.commands import parse
 from stator_node.engine.storage import node_identity
+from stator_node.engine.supervisor.membership import Membership
+from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.interfaces import StorageFailed
 from stator_node.processes import local_zones
 from stator_node.processes.features import Features
@@ -65,15 +67,25 @@ def test_a_storage_process_understands_its_flags_as_they_were_meant(tmp_path, fl
         assert getattr(node, name) == getattr(local, name), name
 
 
-def test_a_lost_node_is_given_up_once_when_the_record_can_be_written():
-    def give_up(node_id):
-        if asyncio.get_running_loop().time() < 1:
+@pytest.mark.parametrize("back_at, given_up", [(9, "real"), (0.5, "empty"), (3, "empty")])
+def test_the_node_that_is_out_of_its_directory_is_given_up_once_that_can_be_recorded(
+    back_at, given_up
+):
+    def write(operations, **_):
+        if asyncio.get_running_loop().time() < 2:
             raise StorageFailed("no quorum")
-        given_up.append(node_id)
+        writes.append(operations)
 
-    given_up, lost = [], local_zones.LostNodes()
-    lost("n1")
-    lost("n2")
+    async def story():
+        back = {"zone-2": ("real", None)}
+        asyncio.get_running_loop().call_later(back_at, started.update, back)
+        await asyncio.wait_for(local_zones.give_up_displaced(membership, started), 6)
+
+    writes, started = [], {"zone-1": ("other", None), "zone-2": ("empty", None)}
+    zones = {"other": "zone-1", "real": "zone-2", "empty": "zone-2"}
+    nodes = {name: SimpleNamespace(node_id=name, zone=zone) for name, zone in zones.items()}
+    view = SimpleNamespace(nodes=nodes, meet=lambda _: None, join=lambda *_: None)
+    membership = Membership(SupervisorRecord(), SimpleNamespace(write=write), view, None, None)
     with pytest.raises(TimeoutError):
-        run(asyncio.wait_for(lost.give_up(SimpleNamespace(give_up=give_up)), 2))
-    assert sorted(given_up) == ["n1", "n2"]
+        run(story())
+    assert (membership.replaced, len(writes)) == ({given_up}, 2 if back_at == 3 else 1)

@@ -26,13 +26,11 @@ class Machine:
     def __init__(self, folder: Path, before: dict[str, Place] | None = None) -> None:
         self.folder = folder
         self.joined: list[tuple[str, str, Address]] = []
-        self.lost: list[str] = []
         self.processes = NodeProcesses(
             folders_of(folder, 3),
             "cluster-of-the-test",
             before or {},
             lambda node_id, zone, address: self.joined.append((node_id, zone, address)),
-            self.lost.append,
             stop_seconds=5.0,
         )
 
@@ -92,7 +90,6 @@ def test_a_killed_process_is_started_again_as_the_same_node_at_the_same_port(
         os.kill(machine.pid(2), signal.SIGKILL)
         await machine.until_joined(4)
         assert machine.places() == before
-        assert machine.lost == []
 
     on_machine(tmp_path, main)
 
@@ -124,7 +121,7 @@ def test_a_frozen_process_is_ended_too(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_an_emptied_folder_is_another_node_and_the_old_one_is_given_up(tmp_path: Path) -> None:
+def test_an_emptied_folder_is_another_node(tmp_path: Path) -> None:
     async def nothing(_: Machine) -> None:
         return
 
@@ -133,7 +130,6 @@ def test_an_emptied_folder_is_another_node_and_the_old_one_is_given_up(tmp_path:
 
     second = on_machine(tmp_path, nothing, first)
 
-    assert second.lost == [first["zone-3"].name]
     now = second.places()
     assert now["zone-3"].name != first["zone-3"].name
     assert (now["zone-1"], now["zone-2"]) == (first["zone-1"], first["zone-2"])

@@ -19,6 +19,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.transport.links import Address
 from stator_node.interfaces import Clock, ItemStore
 
 logger = logging.getLogger(__name__)
@@ -60,12 +61,22 @@ class Membership:
 
     @property
     def replaced(self) -> set[str]:
-        """The nodes that were given up, by a person or because their directory was found empty."""
+        """The nodes that were given up, by a person or because another has taken their place."""
         return self._record.replaced
 
     def give_up(self, node_id: str) -> None:
-        """Record that the node will never return, so that its replicas are replaced at once."""
+        """Record that the node is lost, so that its replicas are replaced at once."""
         self._save(replaced=self.replaced | {node_id})
+
+    def give_up_all_but(self, node_id: str, zone: str, address: Address) -> None:
+        """Record that this node has taken the one place of its zone. Raises StorageFailed.
+
+        It counts again if it was given up itself, and is then like any node after a long absence.
+        """
+        in_zone = {node.node_id for node in self._view.nodes.values() if node.zone == zone}
+        if displaced := in_zone - {node_id} - self.replaced:
+            self._save(replaced=(self.replaced | displaced) - {node_id})
+            self._view.join(node_id, zone, address)  # It may have been let go again meanwhile.
 
     def drain(self, node_id: str) -> None:
         """Move everything off a node."""

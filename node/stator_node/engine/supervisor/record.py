@@ -27,7 +27,7 @@ class SupervisorRecord:
 
     - `next_partition_id`: an id that no partition has or had.
     - `recorded`: by id, the partitions whose creation was begun. Those of client tokens stay.
-    - `replaced`: nodes that were given up, by a person or because their directory was found empty.
+    - `replaced`: nodes that were given up, by a person or because another has taken their place.
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
     - `gone`: the tables and indexes whose replicas are destroyed whenever they appear.
     - `lacking_since`: see `lacking_copies.py`.

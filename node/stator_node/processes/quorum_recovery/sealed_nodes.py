@@ -98,7 +98,6 @@ class SealedNodes:
             self._listed.cluster_id,
             before,
             partial(self._list, place),
-            lambda _: None,
             tls=self._settings.tls,
             options=options,
         )
