@@ -12,6 +12,7 @@ by the release that wrote the data.
 Up to 0.5.0:
 - A table that asked for encryption in vain gets the default key if the upgrade brings one.
   `restore --all` to a time before the upgrade needs a pool with a key.
+- A retained table whose spec was paused, by a recovery or a cancelled deletion, gets a new Table.
 - A write-ahead log that is cut short cannot be told from one that a crash has left.
 
 Below format level 3:

@@ -38,7 +38,7 @@ from stator_node.features.encryption.key_sets import DataKeySets
 from stator_node.features.encryption.opening import key_source
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import ItemStore, StorageDamaged, StorageFailed
-from stator_node.migrations import formats
+from stator_node.migrations import formats, unfinished_recoveries
 
 
 def check_cluster(paths: Sequence[Path], cluster_id: str | None) -> None:
@@ -170,6 +170,8 @@ def _check_database(folder: Folder, key_sets: DataKeySets | None) -> None:
     with _read_only(folder.database_path, behind_hole, key_sets) as store:
         Catalog(store)
         list(read_feeds(store))
+        if obstacle := unfinished_recoveries.obstacle(store):
+            raise FolderRefused(f"{folder.path} cannot be migrated yet: {obstacle}")
 
 
 @contextlib.contextmanager
