@@ -15,6 +15,7 @@ from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
+from stator_node.features.operator_api.requests import retract_replicas
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from support import virtual_hosts
@@ -42,6 +43,8 @@ class Regions:
         self._endpoints[name] = tables.receive, data.arrivals.take
         self.operations[name] = tables.operations()
         kept = Kept(server, cluster, want_replicas=tables.want)
+        handlers = kept.supervisor._requests._handlers
+        handlers["DELETE", "replicas", 2] = partial(retract_replicas, tables.retract)
         kept.supervisor.wanted.regions = tables
         tables.change_by(kept.supervisor.asks.operations())
         stack.push_async_callback(kept.close)

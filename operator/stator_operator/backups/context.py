@@ -3,7 +3,7 @@
 Whatever keeps a supervisor from doing what is asked is raised as Blocked. ApiError goes through.
 A pool is named as the object names it, so perhaps as NAMESPACE/NAME. Every request to a pool of
 another namespace passes `ask`, which refuses it unless the table that it needs is the team's. And
-`run` tells the pool to find only the team's backups.
+`run` tells the pool to find only the team's backups. Only `retract` needs no permission.
 """
 
 from __future__ import annotations
@@ -195,6 +195,17 @@ class ReconcileContext:
             raise Blocked(
                 reason, f"{error}: {refused.message}", passes=passes, error=error
             ) from None
+
+    async def retract(self, pool: str, path: str, body: Object) -> None:
+        """Take back what this object has asked for, if the supervisor answers.
+
+        That is found by the object's uid, so a namespace reaches only its own.
+        """
+        address = await self.observer.supervisor(*naming.referenced_pool(pool, self.namespace))
+        if address is not None:
+            with contextlib.suppress(SupervisorAway, SupervisorRefused):
+                named = {"uid": body["metadata"]["uid"]}
+                await self.observer.supervisors.ask(address, "DELETE", path, named)
 
     @contextlib.asynccontextmanager
     async def _blocking(self, pool: str) -> AsyncIterator[None]:

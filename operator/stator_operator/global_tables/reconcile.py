@@ -1,7 +1,9 @@
 """Reconciles a GlobalTable: sends its spec to this cluster's supervisor, and writes its status.
 
 The supervisors of the Regions agree among themselves, and no operator speaks to another cluster.
-Invariant: the finalizer is there before the Region joins, and stays while it has to leave.
+Invariants: the finalizer is there before the Region joins, and stays while it has to leave; an
+object that is refused or deleted asks for no join, and retracts what it has asked before. If the
+supervisor does not hear that, the spec lapses there.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from stator_operator.global_tables.request import (
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.supervisor_client import path_of
 from stator_operator.tables.object import supervisor_entry, table_object
-from stator_operator.teams.shares import NO_ACCESS
+from stator_operator.teams.shares import NO_ACCESS, NotAllowed
 
 # For these an object has nothing to leave, or nobody who could do it.
 _LETS_GO = ("NameInUse", "TableUnknown", "PoolUnknown", "NoRegion", *NO_ACCESS)
@@ -34,9 +36,12 @@ class GlobalTableReconcile(ObjectReconcile):
         try:
             if outcome := await _want(context, body):
                 return outcome
-        except Blocked as held:
+        except (Blocked, NotAllowed) as held:
             if not (is_ending(body) and held.reason in _LETS_GO):
+                if isinstance(held, NotAllowed) or not held.passes:
+                    await _retract(context, body)
                 raise
+        await _retract(context, body)
         await context.set_finalizer(body, FINALIZER, holds=False)
         return None
 
@@ -60,10 +65,12 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     own = spec["region"]["name"]
     leaves = is_ending(body) and not await _goes_with_table(context)
     request = replicas_request(body, own, leaves=leaves)
+    request |= {"ObjectUid": body["metadata"]["uid"], "Ending": is_ending(body)}
     if (team := context.team(its_pool)) is not None:
         request = within_share(request, body, own, team)
     await context.set_finalizer(body, FINALIZER, holds=True)
     if may_be_renamed and not is_strong(body):
+        await _retract(context, body)
         text = "the Region leaves in a few seconds, unless another GlobalTable names the table"
         return Blocked("Postponed", text, passes=True).outcome()
     await _record(context, body, pool, own, request)
@@ -71,6 +78,11 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     if is_ending(body) and not has_to_leave(table):
         return None
     return status.outcome(body, pool, own, table)
+
+
+async def _retract(context: ReconcileContext, body: Object) -> None:
+    if pool := body.get("status", {}).get("pool"):
+        await context.retract(pool, path_of("replicas", context.table_name), body)
 
 
 async def _goes_with_table(context: ReconcileContext) -> bool:

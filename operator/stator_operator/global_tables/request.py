@@ -79,7 +79,7 @@ def within_share(request: Object, body: Object, own: str, team: Team) -> Object:
     barred = {region["name"] for region in lost if not _is_allowed(region, team)}
     if not is_ending(body):
         team.check_regions(region for region in regions if region not in lost)
-    # An object that goes can leave by the endpoints that the pool already has.
+    # An object that goes joins nothing, and can leave by the endpoints that the pool already has.
     entries = [
         entry | {"Endpoint": ""} if is_ending(body) or entry["Name"] in barred else entry
         for entry in request["Regions"]

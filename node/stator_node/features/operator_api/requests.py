@@ -33,7 +33,8 @@
     GET     /v1/exports/TABLE?token=T  the time, how far back it can be exported, the export of T
     POST    /v1/exports         {"request", "object", "audit"}: ExportTableToPointInTime, recorded
                                 in that sink of the audit if there is one
-    PUT     /v1/replicas        StatorWantReplicas of `membership/stator_operations.py`
+    PUT     /v1/replicas        a GlobalTable's spec, as `membership/wishes.py` describes it
+    DELETE  /v1/replicas/TABLE  {"uid"}: the spec of that object holds no more
     PUT     /v1/quotas          {"bytes", "exempt"}: the teams' storage quotas
     GET     /v1/access          what was declared last, with its keys only over TLS
     PUT     /v1/access          {"declared"}: the users, roles, keys and policies of its objects
@@ -95,6 +96,14 @@ logger = logging.getLogger(__name__)
 
 Handler = Callable[[OperatorRequest], Awaitable[Members]]
 Handlers = dict[tuple[str, str, int], Handler]  # by method, first segment and number of segments
+
+
+async def retract_replicas(
+    retract: Callable[[str, str], None], request: OperatorRequest
+) -> Members:
+    uid = check_members(request.members, {"uid": str}, frozenset({"uid"}))["uid"]
+    retract(request.path[1], uid)
+    return {}
 
 
 class OperatorRequests:

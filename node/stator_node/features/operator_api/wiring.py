@@ -26,7 +26,7 @@ from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.features.operator_api.object_records import OperatorObjects
 from stator_node.features.operator_api.owners import Owners
-from stator_node.features.operator_api.requests import Handlers, OperatorRequests
+from stator_node.features.operator_api.requests import Handlers, OperatorRequests, retract_replicas
 from stator_node.features.operator_api.server import OperatorServer
 from stator_node.features.operator_api.storage_quotas import StorageQuotas
 from stator_node.features.operator_api.table_specs import TableSpecs
@@ -58,6 +58,7 @@ def serve(
     tables = _tables(feature, role, data, backups, owners, teams) if own.defines_tables else None
     if regions is not None:
         owners.has_global_table = regions.has_object
+        handlers["DELETE", "replicas", 2] = partial(retract_replicas, regions.retract)
     router = partial(ClusterRouter, data.view, data.partition_calls, role.operations)
     jobs = feature.find(Backups).service.jobs
     audit = OperatorAudit(router, role.catalog, role.caller, role.clock)

@@ -58,7 +58,8 @@ class GlobalTables:
         self._status = ReplicationStatus(context, self._specs, self._strong, self._controller)
         own = StatorOperations(context, self._changes, self._status)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
-        self.want = Wishes(context, self._specs, self._strong, self._status).want
+        wishes = Wishes(context, self._specs, self._strong, self._status)
+        self.want, self.retract = wishes.want, wishes.retract
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
         self._reported_minute = 0
         context.life.amend, context.life.follower = self._changes.amended, context.caller

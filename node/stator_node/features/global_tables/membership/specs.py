@@ -1,6 +1,6 @@
 """The desired Regions of `GlobalTable` objects. Two tables join when each spec names the other.
 
-The operator repeats its specs, so they are kept in memory. None makes or deletes a table.
+They hold as long as `repeated_specs.py` says. None makes or deletes a table.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.membership import advice, joining
 from stator_node.features.global_tables.membership.context import Problem, RegionsContext
 from stator_node.features.global_tables.membership.joining import HasItems, TableSummary
+from stator_node.features.global_tables.membership.repeated_specs import RepeatedSpecs
 
 
 @dataclass(slots=True)
 class GlobalTableSpec:
     """The spec of one `GlobalTable`. `looks` has None for a Region that cannot take part now."""
 
-    table_id: str
     regions: list[str]
     merged: Collection[str] = ()  # the TableIds of the tables that may join with their items
     given_up: Mapping[str, str | None] = field(default_factory=dict)  # TableIds by Region
@@ -37,7 +37,8 @@ class GlobalTableSpec:
 class GlobalTableSpecs:
     def __init__(self, context: RegionsContext) -> None:
         self._context = context
-        self._specs: dict[str, GlobalTableSpec] = {}
+        self._specs = RepeatedSpecs[GlobalTableSpec](context.tables)
+        self.retract = self._specs.retract
 
     def put(
         self,
@@ -46,12 +47,14 @@ class GlobalTableSpecs:
         merged: Collection[str],
         given_up: Mapping[str, str | None],
         refusal: Problem | None,
+        object_uid: str | None,
     ) -> None:
         """Take the operator's spec for a table. `regions` are the other Regions that it lists."""
-        if regions != self.regions(table.name) or table.name not in self._specs:
-            self._specs[table.name] = GlobalTableSpec(table.table_id, regions)
+        spec = self._specs.get(table.name)
+        if spec is None or spec.regions != regions:
+            spec = GlobalTableSpec(regions)
             self._context.wake()
-        spec = self._specs[table.name]
+        self._specs.put(table.name, spec, object_uid)
         spec.merged, spec.given_up, spec.refusal = merged, given_up, refusal
 
     def merged(self, name: str) -> Collection[str]:
@@ -59,14 +62,11 @@ class GlobalTableSpecs:
 
     def refusal(self, table: Table) -> Problem | None:
         spec = self._specs.get(table.name)
-        return spec.refusal if spec and spec.table_id == table.table_id else None
+        return spec.refusal if spec else None
 
     def regions(self, name: str) -> list[str]:
-        spec, table = self._specs.get(name), self._context.tables.get(name)
-        if spec and table and spec.table_id == table.table_id:
-            return spec.regions
-        self._specs.pop(name, None)
-        return []
+        spec = self._specs.get(name)
+        return spec.regions if spec else []
 
     def missing(self, name: str) -> list[str]:
         """Return the desired Regions that are not members."""
@@ -81,7 +81,7 @@ class GlobalTableSpecs:
         """Return the other Regions that any table has as a member, or waits for."""
         agreements = (agreement for _, agreement in self._context.replicas())
         members = {member.region for agreement in agreements for member in agreement.others()}
-        return members.union(*map(self.awaited, list(self._specs)))
+        return members.union(*map(self.awaited, self._specs))
 
     def wants(self, name: str, region: str, table_id: str) -> bool:
         """Return whether the table's spec lists a Region, and has not given up this table there."""
@@ -89,7 +89,7 @@ class GlobalTableSpecs:
 
     def open(self) -> list[tuple[str, str]]:
         """Return a pair of a table's name and a Region for each Region that a table misses."""
-        return [(name, region) for name in list(self._specs) for region in self.missing(name)]
+        return [(name, region) for name in self._specs for region in self.missing(name)]
 
     def trouble(self, name: str, region: str) -> Problem | None:
         return self._specs[name].problems.get(region)

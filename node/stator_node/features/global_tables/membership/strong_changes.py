@@ -1,8 +1,8 @@
 """Creates and ends strongly consistent global tables, for UpdateTable and `GlobalTable` objects.
 
 Both first ask the other two Regions, with {"strong": NAME}, for a `RegionStatus`. Of three equal
-specs the replica with the least name founds the table. Specs are repeated, so they are kept in
-memory.
+specs the replica with the least name founds the table. They hold as long as `repeated_specs.py`
+says.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from stator_node.features.global_tables.membership.context import (
     new_key,
 )
 from stator_node.features.global_tables.membership.joining import TableSummary
+from stator_node.features.global_tables.membership.repeated_specs import RepeatedSpecs
 from stator_node.features.global_tables.membership.strong_tables import NOT_EMPTY
 from stator_node.pending import Tasks
 
@@ -55,7 +56,7 @@ class StrongTableSpec:
 
 class StrongChanges:
     def __init__(self, context: RegionsContext, tasks: Tasks) -> None:
-        self.specs: dict[str, StrongTableSpec] = {}
+        self.specs = RepeatedSpecs[StrongTableSpec](context.tables)
         self._context = context
         self._tasks = tasks
 
@@ -98,16 +99,17 @@ class StrongChanges:
         }
         return {"stand": stand}
 
-    def put(self, name: str, regions: list[str], witness: str | None) -> None:
+    def put(self, name: str, regions: list[str], witness: str | None, uid: str | None) -> None:
         """Take the operator's spec for a strong table, or forget it if `regions` is empty."""
         terms = {"regions": sorted(regions), "witness": witness}
-        before = self.specs[name].terms if name in self.specs else None
-        if before == (terms if regions else None):
-            return
+        before = self.specs.get(name)
+        spec = before if before and before.terms == terms else StrongTableSpec(terms)
         if regions:
-            self.specs[name] = StrongTableSpec(terms)
+            self.specs.put(name, spec, uid)
         else:
-            del self.specs[name]
+            self.specs.forget(name)
+        if self.specs.get(name) is before:
+            return
         if table := self._context.tables.get(name):
             self._context.failures.pop(table.table_id, None)
         self._context.wake()

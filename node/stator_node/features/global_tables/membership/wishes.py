@@ -1,11 +1,12 @@
 """Carries out a GlobalTable's spec, which the operator repeats. It is for the operator alone.
 
-    {TableName, Regions: [{Name, Endpoint, Paused}], MergeTableIds, DryRun,
+    {TableName, Regions: [{Name, Endpoint, Paused}], MergeTableIds, DryRun, ObjectUid, Ending,
      GivenUp: [{Name, TableId, AcceptLoss}], Consistency, Witness, KeepOnly: {Name, TableId}}
 
 The answer comes at once, and is one table of StatorDescribeReplication. Where Regions lack the own
 one, the replica leaves in order and keeps its data. Another Region that they lack stays a member.
 MergeTableIds names the tables that may join with their items. DryRun only answers.
+With Ending the object is deleted, and its spec lets no table join.
 
 GivenUp and KeepOnly remove members only where their TableId is a member's; see the core's
 `membership/removal.py`. Any other table of a Region in GivenUp joins if Regions list that too, but
@@ -51,6 +52,8 @@ SHAPE = Structure(
         "Witness": STRING,
         "KeepOnly": Structure("Kept", {"Name": STRING, "TableId": STRING}),
         "DryRun": BOOLEAN,
+        "ObjectUid": STRING,
+        "Ending": BOOLEAN,
         "MergeTableIds": STRING_LIST,
     },
 )
@@ -67,6 +70,8 @@ class Wish:
     is_strong: bool
     witness: str | None
     merged: list[str]
+    object_uid: str | None
+    may_join: bool
 
 
 class Wishes:
@@ -91,11 +96,16 @@ class Wishes:
             table = context.tables.get(name)
             self._note_endpoints(wish, Agreement.of(table))
             may_begin = wish.is_strong and not wish.kept and not wish.given_up
-            is_whole = may_begin and context.region in wish.regions
-            self._strong.put(name, list(wish.regions) if is_whole else [], wish.witness)
+            regions = list(wish.regions) if may_begin and wish.may_join else []
+            self._strong.put(name, regions, wish.witness, wish.object_uid)
             if table is not None:
                 self._carry_out(wish, table)
         return self._status.of_table(name)
+
+    def retract(self, name: str, object_uid: str) -> None:
+        """Forget what this object has asked for. Members stay as they are."""
+        self._specs.retract(name, object_uid)
+        self._strong.specs.retract(name, object_uid)
 
     def _note_endpoints(self, wish: Wish, agreement: Agreement | None) -> None:
         """Endpoints hold for all tables, so a lost Region's old one does not replace one in use."""
@@ -120,9 +130,9 @@ class Wishes:
             if removal.refuses(agreement, lost, accepted, context.clock.now()):
                 refusal = advice.spared(table.name)
                 lost = []
-        joins = stays and not wish.is_strong
+        joins = wish.may_join and not wish.is_strong
         others = [region for region in wish.regions if joins and region != own]
-        self._specs.put(table, others, wish.merged, wish.given_up, refusal)
+        self._specs.put(table, others, wish.merged, wish.given_up, refusal, wish.object_uid)
         if agreement is None:
             return
         paused = [region for region, entry in wish.regions.items() if entry.get("Paused")]
@@ -179,6 +189,8 @@ def _wish_of(body: Members, own: str) -> Wish:
         is_strong,
         body.get("Witness"),
         body.get("MergeTableIds", []),
+        body.get("ObjectUid"),
+        may_join=own in regions and not body.get("Ending"),
     )
 
 

@@ -214,9 +214,10 @@ async def test_an_invitation_that_is_always_refused_is_repeated_ever_more_seldom
     await linked(west, east)
     await south.create()
     south.answers = refusing
-    for region in (west, south):
-        want(region, west, east, south)
-    await asyncio.sleep(60)
+    for _ in range(6):
+        for region in (west, south):
+            want(region, west, east, south)
+        await asyncio.sleep(10)
 
     assert 3 < len(Agreement.of(west.table).everyone()) < 10
     assert await west.problems() == {"south": "ReplicaRefused"}

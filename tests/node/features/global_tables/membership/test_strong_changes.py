@@ -135,6 +135,8 @@ async def test_three_equal_specs_join_empty_tables(west, east, south):
     await west.call("DeleteTable")
     await until(lambda: west.table is None)
     await west.create()
+    for each in (west, east, south):
+        want(each)
     await asyncio.sleep(30)
     await together(west, east)
     await asyncio.sleep(5)
