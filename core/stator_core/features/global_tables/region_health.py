@@ -13,6 +13,9 @@ Three rules would fail all Regions at once:
 - "A Region fails while its disks are full." Replicas hold the same items, so equal disks fill
   together, and they still serve reads. So this too needs another Region that `can_serve`.
 
+A team can pause or give up its own replicas, and must not move everybody's clients by that. So its
+table's lack of a quorum or of a membership counts only in a Region that serves no other.
+
 Health is not tested by a write, which would cost even while nobody asks, and test one partition.
 """
 
@@ -135,11 +138,23 @@ def of_parted(tables: Collection[Table], *, has_replicas: bool) -> list[Fault]:
     The last replica that remains of a global table is no fault.
     """
     plain = [each for each in tables if each.replication is None]
-    old = (each for each in plain if each.parted in (GIVEN_UP, TOO_OLD))
+    old = (each for each in plain if each.parted in (GIVEN_UP, TOO_OLD) and not each.owner)
     faults = [Fault(Reason.GIVEN_UP, f"table {each.name}") for each in old]
-    if faults or has_replicas or any(each.parted not in (None, LEFT) for each in plain):
+    has_last = any(each.parted not in (None, LEFT, GIVEN_UP, TOO_OLD) for each in plain)
+    if faults or has_replicas or has_last:
         return faults
     return [Fault(Reason.NO_GLOBAL_TABLE, "this Region")]
+
+
+def of_quorums(replicas: Iterable[Table], leaderless: Collection[str]) -> list[Fault]:
+    """Return the faults of the strong tables whose logs have no leader, which are given by name."""
+    served = [each for each in replicas if each.is_served or each.name in leaderless]
+    failing = [each for each in served if each.name in leaderless]
+    return [
+        Fault(Reason.NO_QUORUM, f"table {each.name}")
+        for each in failing
+        if not each.owner or len(failing) == len(served)
+    ]
 
 
 def of_filling(tables: Iterable[Table]) -> list[Fault]:

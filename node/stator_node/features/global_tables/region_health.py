@@ -166,16 +166,16 @@ class RegionHealth:
         yield from self._storage_faults(served)
 
     async def _faults_of_logs(self, replicas: Replicas) -> list[Fault]:
-        strong = (table for table, it in replicas if table.strong and it.me.state is State.ACTIVE)
-        found = await asyncio.gather(*map(self._faults_of_log, strong))
-        return [fault for each in found for fault in each]
+        strong = [table for table, it in replicas if table.strong and it.me.state is State.ACTIVE]
+        led = await asyncio.gather(*map(self._has_leader, strong))
+        leaderless = {table.name for table, is_led in zip(strong, led, strict=True) if not is_led}
+        return rules.of_quorums((table for table, _ in replicas), leaderless)
 
-    async def _faults_of_log(self, table: Table) -> list[Fault]:
+    async def _has_leader(self, table: Table) -> bool:
         with suppress(DynamoDBError, TimeoutError):
             async with asyncio.timeout(ANSWER_SECONDS):
-                if (await self._items.region_logs.state(table)).leader is not None:
-                    return []
-        return [Fault(Reason.NO_QUORUM, f"table {table.name}")]
+                return (await self._items.region_logs.state(table)).leader is not None
+        return False
 
     async def _faults_beside_others(
         self, replicas: Replicas, full: list[Fault], *, has_clients: bool

@@ -18,7 +18,7 @@ from stator_node.features.global_tables.region_health import (
 )
 from stator_node.pending import Pending, as_pending
 from stator_node.problems import Problems
-from support.global_tables.virtual_regions import in_regions, linked, strongly_linked
+from support.global_tables.virtual_regions import in_regions, linked, strongly_linked, want
 from support.one_node import item, table_body
 from support.small_cluster import QuietCluster
 from support.virtual_hosts import run
@@ -209,6 +209,41 @@ async def test_a_region_that_was_given_up_gets_no_clients_for_its_old_items(west
     gone, stayed = await heard(15, west, east)
 
     assert (gone[-1], stayed) == ("GivenUp", [SERVING])
+
+
+async def beside_a_team(*regions, link):
+    """Music is a team's global table. The pool has one of its own in the first two Regions."""
+    await serving(*regions, link=link)
+    for each in regions:
+        each.node.life.save(each.table.changed(owner="red"))
+    first, second, *_ = regions
+    await first.call("CreateTable", **table_body() | {"TableName": "Own"})
+    await asyncio.sleep(1)
+    updates = [{"Create": {"RegionName": second.name}}]
+    await first.call("UpdateTable", TableName="Own", ReplicaUpdates=updates)
+    await asyncio.sleep(3)
+
+
+@in_regions
+async def test_a_team_s_paused_strong_table_fails_only_a_region_with_no_other(west, east, south):
+    await beside_a_team(west, east, south, link=strongly_linked)
+
+    for each in (west, east, south):
+        want(each, west, east, south, paused=each, Consistency="STRONG")
+
+    assert await heard(20, west, east, south) == [[SERVING], [SERVING], [SERVING, "NoQuorum"]]
+
+
+@in_regions
+async def test_a_team_s_given_up_table_fails_only_a_region_with_no_other(west, east):
+    await beside_a_team(west, east, link=linked)
+
+    want(west, west, given_up=[east])
+
+    assert await heard(20, west, east) == [[SERVING], [SERVING]]
+    assert east.table.parted == "GivenUp"
+    await east.call("DeleteTable", TableName="Own")
+    assert await heard(20, west, east) == [[SERVING], [SERVING, "NoGlobalTable"]]
 
 
 @in_regions
