@@ -314,8 +314,9 @@ def accept(
             return problem
         if summary.has_items and table.table_id in merged:
             membership.accept_merge(agreement, me, context.clock.now())
-        own_key = {"key:": settings.settings_of(table).get("key:")}
-        settings.override(agreement, me.key, own_key, context.clock.now())
+        own = settings.settings_of(table)
+        kept = {setting: own.get(setting) for setting in ("encrypted:", "key:")}
+        settings.override(agreement, me.key, kept, context.clock.now())
     agreement.move(me.key, State.FILLING)
     context.save(table, agreement)
     return None

@@ -10,7 +10,9 @@ from support.global_tables.virtual_regions import (
     make_strong,
     refusal,
     strongly_linked,
+    together,
     until,
+    wanting,
 )
 
 ENCRYPTED = {"SSESpecification": {"Enabled": True}}
@@ -72,3 +74,17 @@ async def test_an_encrypted_table_gets_no_witness_without_a_key(west, east, sout
     await asyncio.sleep(15)
 
     assert (south.table, await west.problems()) == (None, {"west": "Refused"})
+
+
+@in_regions
+async def test_a_table_that_joins_a_plain_one_stays_encrypted(west, east):
+    await west.create()
+    await west.put("a")
+    await east.create(**ENCRYPTED)
+
+    await wanting(west, east)
+    await together(west, east)
+    await asyncio.sleep(2)
+
+    assert (west.table.sse is None, east.table.sse is None) == (True, False)
+    assert await west.problems() == await east.problems() == {}
