@@ -85,7 +85,7 @@ def within_share(request: Object, body: Object, own: str, team: Team) -> Object:
         for entry in request["Regions"]
         if entry["Name"] == own or entry["Name"] not in barred
     ]
-    return request | {"Regions": entries}
+    return request | {"Regions": entries, "OfTeam": True}
 
 
 def _is_allowed(region: Object, team: Team) -> bool:

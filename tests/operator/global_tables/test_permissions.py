@@ -4,12 +4,13 @@ import asyncio
 
 import pytest
 
-from real_regions import KIND, play_regions
+from real_regions import KIND, play_regions, put
 from real_supervisor import NAMESPACE, POOL
 from samples.sample_regions import AP, EU, US, global_table_spec, strong_spec
 from shared_pool import ITEM, Namespace, set_teams, team
 from stator_operator.tables.sole_objects import RENAME_SECONDS
 from stator_operator.teams.shares import RELEASED_ANNOTATION
+from table_stories import music
 
 pytestmark = pytest.mark.long
 
@@ -134,3 +135,19 @@ def test_new_tables_do_not_become_strong_by_objects_that_were_deleted():
         assert [table_of(each).strong for each in own] == [None] * 3
 
     play_regions(scene, AP)
+
+
+def test_a_team_s_old_endpoint_does_not_redirect_the_pool_s_tables():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        red, moved = await waiting_in(eu), global_table_spec()
+        moved["regions"][1]["endpoint"] = "new.invalid:8002"
+        put(eu, whole=moved)
+
+        for _ in range(5):
+            await eu.look(KIND)
+            await red.look(KIND, NAME)
+            await asyncio.sleep(10)
+            assert music(eu).replication.peer(US).endpoint == "new.invalid:8002"
+
+    play_regions(scene)

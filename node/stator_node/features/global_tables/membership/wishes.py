@@ -1,12 +1,13 @@
 """Carries out a GlobalTable's spec, which the operator repeats. It is for the operator alone.
 
-    {TableName, Regions: [{Name, Endpoint, Paused}], MergeTableIds, DryRun, ObjectUid, Ending,
-     GivenUp: [{Name, TableId, AcceptLoss}], Consistency, Witness, KeepOnly: {Name, TableId}}
+    {TableName, Regions: [{Name, Endpoint, Paused}], MergeTableIds, DryRun,
+     GivenUp: [{Name, TableId, AcceptLoss}], Consistency, Witness, KeepOnly: {Name, TableId},
+     ObjectUid, Ending, OfTeam}
 
 The answer comes at once, and is one table of StatorDescribeReplication. Where Regions lack the own
 one, the replica leaves in order and keeps its data. Another Region that they lack stays a member.
 MergeTableIds names the tables that may join with their items. DryRun only answers.
-With Ending the object is deleted, and its spec lets no table join.
+With Ending the object is deleted, and its spec lets no table join. For OfTeam see `endpoints.py`.
 
 GivenUp and KeepOnly remove members only where their TableId is a member's; see the core's
 `membership/removal.py`. Any other table of a Region in GivenUp joins if Regions list that too, but
@@ -34,6 +35,7 @@ from stator_core.requests.tables.members import read_table_name
 from stator_core.requests.tables.replica_updates import NOT_THREE
 from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import RegionsContext, with_pause
+from stator_node.features.global_tables.membership.endpoints import Endpoints, Offer, Rank
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.status import ReplicationStatus
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
@@ -54,6 +56,7 @@ SHAPE = Structure(
         "DryRun": BOOLEAN,
         "ObjectUid": STRING,
         "Ending": BOOLEAN,
+        "OfTeam": BOOLEAN,
         "MergeTableIds": STRING_LIST,
     },
 )
@@ -71,6 +74,7 @@ class Wish:
     witness: str | None
     merged: list[str]
     object_uid: str | None
+    is_of_team: bool
     may_join: bool
 
 
@@ -86,6 +90,7 @@ class Wishes:
         self._specs = specs
         self._strong = changes
         self._status = status
+        self._endpoints = Endpoints(context)
 
     def want(self, body: Members) -> Members:
         """Take a spec, and return the table's state. Raises DynamoDBError, StorageFailed."""
@@ -94,7 +99,7 @@ class Wishes:
         name, wish = read_table_name(body), _wish_of(body, context.region)
         if not body.get("DryRun"):
             table = context.tables.get(name)
-            self._note_endpoints(wish, Agreement.of(table))
+            self._endpoints.put(name, self._offers(wish, Agreement.of(table)), wish.object_uid)
             may_begin = wish.is_strong and not wish.kept and not wish.given_up
             regions = list(wish.regions) if may_begin and wish.may_join else []
             self._strong.put(name, regions, wish.witness, wish.object_uid)
@@ -106,13 +111,16 @@ class Wishes:
         """Forget what this object has asked for. Members stay as they are."""
         self._specs.retract(name, object_uid)
         self._strong.specs.retract(name, object_uid)
+        self._endpoints.retract(name, object_uid)
 
-    def _note_endpoints(self, wish: Wish, agreement: Agreement | None) -> None:
+    def _offers(self, wish: Wish, agreement: Agreement | None) -> dict[str, Offer]:
         """Endpoints hold for all tables, so a lost Region's old one does not replace one in use."""
+        offers = {}
         for region, entry in wish.regions.items():
             is_lost = region in wish.given_up and not (agreement and agreement.in_region(region))
             if entry.get("Endpoint") and not (is_lost and region in self._specs.needed_regions()):
-                self._context.endpoints[region] = entry["Endpoint"]
+                offers[region] = Offer(entry["Endpoint"], Rank(is_lost, wish.is_of_team))
+        return offers
 
     def _carry_out(self, wish: Wish, stored: Table) -> None:
         context, own = self._context, self._context.region
@@ -190,6 +198,7 @@ def _wish_of(body: Members, own: str) -> Wish:
         body.get("Witness"),
         body.get("MergeTableIds", []),
         body.get("ObjectUid"),
+        is_of_team=bool(body.get("OfTeam")),
         may_join=own in regions and not body.get("Ending"),
     )
 
