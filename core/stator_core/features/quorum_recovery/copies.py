@@ -117,6 +117,7 @@ def serving_copy(filled: Table, source: Table, name: str, table_id: str, now: fl
         has_guard=source.has_guard,
         parted=source.parted if source.replication is None else None,
         replaces=source.table_id if source.replication is None else None,
+        inherited_lineage_id=source.lineage_id if source.replication is None else None,
     )
 
 

@@ -274,6 +274,7 @@ class Table(Record):
     # The TableId of the table that it stands in for. That one may have had later items or settings,
     # so nothing that deleted or sent there goes on here unasked.
     replaces: str | None = None
+    inherited_lineage_id: str | None = None  # only in a recovery's copy: see `lineage_id`
     # The name of the strong table whose outdated items it has. It must never pass for that table.
     barred_name: str | None = None
     # Given by the catalog at each save, from the pool's one counter: see `revisions.py`.
@@ -384,6 +385,11 @@ class Table(Record):
     def first_table_id(self) -> str:
         """The TableId with which its partitions were created."""
         return self.table_id if self.undeletion is None else self.undeletion.first_table_id
+
+    @property
+    def lineage_id(self) -> str:
+        """Its very first TableId, which neither an undeletion nor a recovery changes."""
+        return self.inherited_lineage_id or self.first_table_id
 
     @property
     def is_being_filled(self) -> bool:

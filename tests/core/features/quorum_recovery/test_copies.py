@@ -58,6 +58,7 @@ def test_a_copy_has_its_sources_guards_but_nothing_that_deletes_or_sends():
     assert (copy.policies, copy.owner, copy.deletion_protection) == (SOURCE.policies, "team", True)
     assert (copy.expires_by, copy.triggers, copy.replaces) == (None, (), SOURCE.table_id)
     assert copy.first_table_id == "filled"
+    assert copy_of(copy).lineage_id == copy.lineage_id == SOURCE.table_id
 
 
 def test_the_copy_of_a_global_table_has_another_name_and_is_closed():

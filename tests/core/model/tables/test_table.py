@@ -106,6 +106,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         has_guard=True,
         has_quota_mark=True,
         replaces="former-id",
+        inherited_lineage_id="first-id",
         barred_name="Ledger",
         limited_changes=(LimitedChange("class", 1.5),),
         policy_deletions=(PolicyDeletion(None, 7),),

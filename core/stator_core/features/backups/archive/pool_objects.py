@@ -55,6 +55,7 @@ class PoolRecord:
     interval_seconds: int = INTERVAL_SECONDS  # its default between bundles
     changed: Changed | None = None  # since the record before, if that is known
     is_covered: bool = False  # Every process that writes bundles renews the records' cover.
+    former_owners: tuple[str, ...] = ()  # all pools that it succeeds, whose backups are its own
 
 
 def records_of(owner: str) -> str:
@@ -99,6 +100,8 @@ def encode_record(record: PoolRecord) -> bytes:
         head["changed"] = [f"{each:x}" for each in record.changed]
     if record.is_covered:
         head["covered"] = True
+    if record.former_owners:
+        head["former"] = record.former_owners
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
     return object_format.encode(record_name(record.owner, record.stamp), head, parts)
 
@@ -110,7 +113,8 @@ def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
     interval = head.get("interval", INTERVAL_SECONDS)
     changed = Changed(*(int(it, 16) for it in head["changed"])) if "changed" in head else None
     of_pool = head["account"], head["label"], interval
-    return PoolRecord(owner, stamp, tables, parts, *of_pool, changed, head.get("covered", False))
+    is_covered, former = head.get("covered", False), tuple(head.get("former", ()))
+    return PoolRecord(owner, stamp, tables, parts, *of_pool, changed, is_covered, former)
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:

@@ -154,10 +154,11 @@ def lack_in(table: Table, planned: TablePlan, backups: Iterable[Backup]) -> Lack
     return lack_at(table, seconds_of(planned.stamp)) if planned.timeline else None
 
 
-def of_later_tables(record: PoolRecord, newest: PoolRecord) -> Iterator[str]:
+def of_later_tables(record: PoolRecord, newest: Iterable[PoolRecord]) -> Iterator[str]:
     """Name every table that the pool had last, and that a restore of `record` leaves out."""
-    ids = {each.first_table_id for each in record.tables}
-    if later := sorted(each.name for each in newest.tables if each.first_table_id not in ids):
+    ids = {each.lineage_id for each in record.tables}
+    names = {it.lineage_id: it.name for each in newest for it in each.tables}
+    if later := sorted({name for key, name in names.items() if key not in ids}):
         yield (
             f"Not restored, because the pool did not have them at that time: {', '.join(later)}. "
             "`stator archive list` shows what the archive has of them."
@@ -234,7 +235,7 @@ def _of_table(
     found += (
         TablePlan(name, *each.pin.moment, each.arn)
         for each in backups
-        if each.pin.table.first_table_id == table.first_table_id  # also from before an undeletion
+        if each.pin.table.lineage_id == table.lineage_id
     )
     if not found:
         return TablePlan(name, message=UNARCHIVED if table.recovery_days else EMPTY)

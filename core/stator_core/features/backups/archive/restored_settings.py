@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from stator_core.features.backups.archive.pool_plan import TablePlan, seconds_of
+from stator_core.features.backups.requests.restore_all import policies_for
 from stator_core.model.policies.documents import CLOSED, DENY_EVERYBODY
 from stator_core.model.policies.overlaps import (
     Statement,
@@ -31,22 +32,26 @@ class Descriptions(NamedTuple):
 
 
 def last_of(table: Table, newest: Iterable[Table], others: Iterable[Table]) -> list[Table]:
-    """Return the table in the newest record, and in timelines or backups if it is later there."""
-    own = [each for each in newest if each.first_table_id == table.first_table_id]
+    """Return the table in the newest record, and in timelines or backups if it is later there.
+
+    All must be of one pool, because each pool counts its own revisions.
+    """
+    own = [each for each in newest if each.lineage_id == table.lineage_id]
     known = max(each.revision for each in (table, *own))
-    its = (each for each in others if each.first_table_id == table.first_table_id)
+    its = (each for each in others if each.lineage_id == table.lineage_id)
     later = [each for each in its if each.revision > known]
     return own + sorted(later, key=lambda each: each.revision)[-1:]
 
 
 def with_revocations(table: Table, known: Descriptions) -> Table:
     """Narrow the policies of a table and its stream, and close either if its tags have changed."""
+    later = [_with_stream_of(table, each) for each in known.later]
     policies = {each.stream_label: each for each in table.policies}
     for label in dict.fromkeys((None, table.latest_stream_label)):
         policy = table.policy_of(label)
         own = both = statements_of(table.policy_text(label), Kind.RESOURCE)
         # A new stream has no old items.
-        others = [known.of_items, *known.later] if known.of_items and not label else known.later
+        others = [known.of_items, *later] if known.of_items and not label else later
         for other in others:
             both = narrowed(both, statements_of(other.policy_text(label), Kind.RESOURCE))
         if any(_is_retagged(table, other, label) for other in others):
@@ -57,6 +62,14 @@ def with_revocations(table: Table, known: Descriptions) -> Table:
         elif not both:
             policies.pop(label, None)
     return table.changed(policies=tuple(policies.values()))
+
+
+def _with_stream_of(table: Table, other: Table) -> Table:
+    """A recovery's copy has a new stream, which stands for that of its source."""
+    if other.first_table_id == table.first_table_id:
+        return other
+    label = table.latest_stream_label
+    return other.changed(latest_stream_label=label, policies=policies_for(other, table.arn, label))
 
 
 def _is_retagged(table: Table, other: Table, label: str | None) -> bool:

@@ -76,7 +76,7 @@ def guarded_as(new: Table, source: Table) -> Table:
     by a user whom it denies. A table whose job fails is kept with them, too.
     """
     owner = new.owner if source.owner is None else source.owner
-    return new.changed(policies=_policies(source, new.arn, None), tags=source.tags, owner=owner)
+    return new.changed(policies=policies_for(source, new.arn, None), tags=source.tags, owner=owner)
 
 
 def with_settings(filled: Table, source: Table, now: float) -> Table:
@@ -107,7 +107,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
         deletion_protection=source.deletion_protection,
         barred_name=barred_name(source),
         tags=source.tags,
-        policies=_policies(source, filled.arn, label),
+        policies=policies_for(source, filled.arn, label),
         insights=tuple(
             replace(each, identifier=identifiers[each.identifier], since=int(now * 1000))
             for each in source.insights
@@ -116,7 +116,7 @@ def with_settings(filled: Table, source: Table, now: float) -> Table:
     )
 
 
-def _policies(source: Table, arn: str, label: str | None) -> tuple[ResourcePolicy, ...]:
+def policies_for(source: Table, arn: str, label: str | None) -> tuple[ResourcePolicy, ...]:
     """Return the source's policies, with that of its stream rewritten to name the new stream."""
     own = [each for each in source.policies if each.stream_label is None]
     old = source.latest_stream_label

@@ -47,6 +47,14 @@ def test_the_times_of_a_record_s_changes_and_the_cover_of_all_records_have_golde
     assert pool_objects.records_covers("ab", 0) == {}
 
 
+def test_a_successor_s_record_names_its_former_owners():
+    record = PoolRecord("ab", 7, (), former_owners=("cd", "ef"))
+    stored = pool_objects.encode_record(record)
+
+    assert b'"former":["cd","ef"]' in stored
+    assert pool_objects.read_record("ab", 7, stored) == record
+
+
 def test_no_object_stands_in_for_another_and_no_damage_passes():
     with pytest.raises(NotRestorable, match="records/ab/0000000000000008 is damaged"):
         pool_objects.read_record("ab", 8, GOLDEN_RECORD)

@@ -43,6 +43,24 @@ def test_a_deleted_policy_grants_nothing_but_a_stream_owes_nothing_to_older_item
     assert restored(PLAIN, table).policies == policies[:1]
 
 
+def test_the_stream_of_a_recovered_table_stands_for_that_of_its_source():
+    def with_stream(table, label, *more):
+        arn = f"arn:aws:dynamodb:eu:1:table/a/stream/{label}"
+        text = document(*(each("dynamodb:*", arn, Principal="*") for each in (allow, *more)))
+        policies = (ResourcePolicy(text, "1", label),)
+        return table.changed(latest_stream_label=label, policies=policies)
+
+    def restored(*more):
+        copy = with_stream(PLAIN.changed(table_id="new", inherited_lineage_id="id"), "T2", *more)
+        known = Descriptions(None, restored_settings.last_of(source, [copy], []))
+        return json.loads(restored_settings.with_revocations(source, known).policy_text("T1"))
+
+    source = with_stream(PLAIN, "T1")
+
+    assert restored() == json.loads(source.policy_text("T1"))
+    assert restored(deny) == json.loads(with_stream(PLAIN, "T1", deny).policy_text("T1"))
+
+
 @pytest.mark.parametrize("tags, label", [("tags", None), ("stream_tags", "s")])
 def test_other_tags_close_a_table_or_stream_to_all_whom_they_may_concern(tags, label):
     def last_statement(table):

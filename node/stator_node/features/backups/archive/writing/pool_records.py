@@ -146,7 +146,17 @@ class RecordArchiver:
         changed = self._unstored and Changed(*(max(each, least) for each in self._unstored))
         parts = {kind: records.sealed(kind, each) for kind, each in offered.items()}
         of_pool = records.account, records.label, shared.interval.default_seconds
-        record = PoolRecord(owner, stamp, tuple(tables), parts, *of_pool, changed, is_covered=True)
+        former = shared.record.former_owners
+        record = PoolRecord(
+            owner,
+            stamp,
+            tuple(tables),
+            parts,
+            *of_pool,
+            changed,
+            is_covered=True,
+            former_owners=former,
+        )
         self._stored = None  # A put that fails may have been done.
         name = pool_objects.record_name(owner, stamp)
         await shared.archive.put(name, pool_objects.encode_record(record))

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import partial, reduce
 from typing import NamedTuple
 
 from stator_core.features.backups.archive import restored_settings
@@ -35,17 +35,17 @@ def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRe
     """Raises PoolKeyRefused."""
     record, warnings = history.record, list(history.warnings)
     opened: dict[str, ByName] = {}
-    latest: dict[str, ByName] = {}
+    latest: dict[str, list[ByName]] = {}
     for name, part in record.parts.items():
         if name not in records.kinds:
             warnings.append(f"Not restored: {name}, which this version does not know.")
             continue
-        later = history.newest.parts.get(name) if records.kinds[name].with_revocations else None
-        then, now = records.opened(name, part), records.opened(name, later) if later else {}
-        if then is None or now is None:
+        newest = history.newest if records.kinds[name].with_revocations else ()
+        now = [records.opened(name, it.parts[name]) if name in it.parts else {} for it in newest]
+        if (then := records.opened(name, part)) is None or None in now:
             warnings.append(f"Not restored: {name}, whose pool key is declared lost.")
         else:
-            opened[name], latest[name] = then, now
+            opened[name], latest[name] = then, [each or {} for each in now]
     warnings += _revoke(opened, latest, records)
     warnings += follow_streams(opened, record.tables, records)
     tables = {each.name: each for each in record.tables}
@@ -63,12 +63,12 @@ def policies(
 
 
 def _revoke(
-    opened: dict[str, ByName], latest: dict[str, ByName], records: ControlRecords
+    opened: dict[str, ByName], latest: dict[str, list[ByName]], records: ControlRecords
 ) -> list[str]:
     changed: list[str] = []
     for kind, then in opened.items():
         if revoke := records.kinds[kind].with_revocations:
-            opened[kind] = revoke(then, latest[kind])
+            opened[kind] = reduce(revoke, latest[kind], then)
             changed += (name for name in then if then[name] != opened[kind].get(name))
     text = f"These were deleted or restricted after that time, and stay so: {some(changed)}."
     return [text] if changed else []

@@ -7,11 +7,15 @@ process' keys; the settings are those of the instant.
 The instant is chosen first, and the settings are the record in force then. That record may have
 tables whose windows end earlier, so the choice goes back until both agree. If a wrong clock has
 dated the newest record into the future, that record counts.
+
+A recovery does not end a history. Tables are matched by `lineage_id`, a pool has the backups and
+windows of its former owners, and the revocations of its successors hold for it too.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
@@ -22,7 +26,7 @@ from stator_core.features.backups.archive import objects, pool_objects, pool_pla
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan
 from stator_core.features.backups.archive.restored_settings import Descriptions, last_of
-from stator_core.features.backups.archive.timelines import Moment, Timeline, Window
+from stator_core.features.backups.archive.timelines import Moment, Timeline, Window, owner_of
 from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import shown_time
@@ -34,6 +38,10 @@ from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.pending import side_by_side
 
 TABLES_AT_ONCE = 4
+UNREAD_POOL = (
+    "The pool {} in this archive is damaged, or needs another key. If it is a successor of the "
+    "restored one, repeat its changes that took access away."
+)
 
 
 class StoredPool(NamedTuple):
@@ -46,7 +54,7 @@ class History(NamedTuple):
     """The record of the instant, and what the archive knows of other times."""
 
     record: PoolRecord
-    newest: PoolRecord
+    newest: list[PoolRecord]  # of the pool, and of each successor
     descriptions: dict[str, Descriptions]  # by the names in `record`
     warnings: list[str]
 
@@ -76,18 +84,54 @@ class PoolSources:
 
         Raises NotRestorable.
         """
-        record, timelines, backups = stored
+        record = stored.record
         stamps = [each for each in await self._stamps(record.owner) if each > record.stamp]
         newest, warnings = await self._newest(record, stamps)
-        deleted = _ids(record.tables) - _ids(newest.tables)
-        others = [*(it.table for it in timelines), *(it.pin.table for it in backups)]
-        others += await self._before_deletion(record.owner, deleted, stamps)
+        later = [await self._last_of(record.tables, stored._replace(record=newest), stamps)]
+        successors, more = await self._successors(record.owner)
+        unrevised = [each.changed(revision=0) for each in record.tables if successors]
+        for each in successors:
+            pool = StoredPool(each, *await self._stored_by(each.owner))
+            later.append(await self._last_of(unrevised, pool, await self._stamps(each.owner)))
         planned, descriptions = {each.name: each for each in plans}, {}
         for table in record.tables:
             of_items = await self._of_items(stored, table, planned.get(table.name))
-            descriptions[table.name] = Descriptions(of_items, last_of(table, newest.tables, others))
-        warnings += pool_plan.of_later_tables(record, newest)
-        return History(record, newest, descriptions, warnings)
+            last = [each for by_name in later for each in by_name[table.name]]
+            descriptions[table.name] = Descriptions(of_items, last)
+        more += pool_plan.of_later_tables(record, [newest, *successors])
+        return History(record, [newest, *successors], descriptions, warnings + more)
+
+    async def _last_of(
+        self, tables: Sequence[Table], pool: StoredPool, stamps: list[int]
+    ) -> dict[str, list[Table]]:
+        """Return by name how one pool had these tables last. `pool` has its newest record."""
+        newest, timelines, backups = pool
+        others = [it.table for it in timelines if owner_of(it.name) == newest.owner]
+        pins = (each.pin for each in backups)
+        others += (it.table for it in pins if owner_of(it.moment.timeline) == newest.owner)
+        deleted = _ids(tables) - _ids(newest.tables)
+        others += await self._before_deletion(newest.owner, deleted, stamps)
+        return {each.name: last_of(each, newest.tables, others) for each in tables}
+
+    async def _successors(self, owner: str) -> tuple[list[PoolRecord], list[str]]:
+        """Return the newest record of each pool that stems from this one, and warnings.
+
+        A pool that cannot be read only gets a warning, since it may be a stranger with other keys.
+        """
+
+        async def newest_of(other: str) -> tuple[PoolRecord, list[str]]:
+            unknown = PoolRecord(other, 0, ())
+            try:
+                record, warnings = await self._newest(unknown, await self._stamps(other))
+                if record is not unknown or not warnings:
+                    return record, warnings if owner in record.former_owners else []
+            except NotRestorable:
+                pass
+            return unknown, [UNREAD_POOL.format(other)]
+
+        found = await _each(newest_of, sorted(await self._owners(pool_objects.RECORDS) - {owner}))
+        successors = [record for record, _ in found if owner in record.former_owners]
+        return successors, [each for _, warnings in found for each in warnings]
 
     async def _instant(
         self, owner: str, asked: int | None
@@ -141,7 +185,7 @@ class PoolSources:
             record = await self._record(owner, stamps[middle])
         except NotRestorable:  # An earlier time is the way past a damaged record.
             return await self._before_deletion(owner, ids, earlier + later)
-        living = [each for each in record.tables if each.first_table_id in ids]
+        living = [each for each in record.tables if each.lineage_id in ids]
         return [
             *await self._before_deletion(owner, ids - _ids(living), earlier),
             *living,
@@ -156,8 +200,8 @@ class PoolSources:
             return None
         if plan.backup_arn:
             return next((it.pin.table for it in stored.backups if it.arn == plan.backup_arn), None)
-        tables = await self.tables_of(stored.record.owner, plan.stamp)
-        return next((it for it in tables if it.first_table_id == table.first_table_id), None)
+        tables = await self.tables_of(owner_of(plan.timeline), plan.stamp)
+        return next((it for it in tables if it.lineage_id == table.lineage_id), None)
 
     async def read(self, owner: str, stamp: int, asked: int | None) -> StoredPool:
         """Read a pool with its record of this timestamp, or without one for 0.
@@ -165,13 +209,20 @@ class PoolSources:
         Raises NotRestorable.
         """
         record = await self._record(owner, stamp) if stamp else None
-        timelines, unreadable = await self._reader.timelines(f"{owner}/")
-        points, more = await self._reader.retained_points(f"{owner}/")
-        if unreadable or more:
-            raise NotRestorable([*unreadable, *more][0])
-        backups = backup.among(points)
+        timelines, backups = await self._stored_by(owner, *(record.former_owners if record else ()))
         record = record or pool_plan.without_record(owner, timelines, backups, asked)
         return StoredPool(record, timelines, backups)
+
+    async def _stored_by(self, *owners: str) -> tuple[list[Timeline], list[Backup]]:
+        timelines, backups = list[Timeline](), list[Backup]()
+        for owner in owners:
+            lines, unreadable = await self._reader.timelines(f"{owner}/")
+            points, more = await self._reader.retained_points(f"{owner}/")
+            if unreadable or more:
+                raise NotRestorable([*unreadable, *more][0])
+            timelines += lines
+            backups += backup.among(points)
+        return timelines, backups
 
     async def tables_of(self, owner: str, asked: int | None = None) -> tuple[Table, ...]:
         """Return a pool's tables as of `asked`, or the latest. Raises NotRestorable."""
@@ -266,16 +317,24 @@ class PoolSources:
                 # Its end cannot be read. `plan` finds out whether that time can.
                 return timeline.window_until(asked)
 
-        windows: dict[str, list[Window]] = {each.table_id: [] for each in record.tables}
-        its = [each for each in timelines if each.days and each.table.table_id in windows]
-        for timeline, window in zip(its, await _each(window_of, its), strict=True):
-            if window is not None:
-                windows[timeline.table.table_id].append(window)
-        return windows
+        async def windows_of(table: Table) -> list[Window]:
+            """Until a recovered table has a window of its own, it has those of its sources."""
+            lines = by_lineage[table.lineage_id]
+            own = [await window_of(it) for it in lines if it.table.table_id == table.table_id]
+            if table.recovery_days and not any(own):
+                sources = (it for it in lines if it.table.first_table_id != table.first_table_id)
+                own = [await window_of(each) for each in sources]
+            return [each for each in own if each is not None]
+
+        by_lineage = defaultdict[str, list[Timeline]](list)
+        for timeline in (each for each in timelines if each.days):
+            by_lineage[timeline.table.lineage_id].append(timeline)
+        found = await _each(windows_of, record.tables)
+        return {table.table_id: its for table, its in zip(record.tables, found, strict=True)}
 
 
 def _ids(tables: Iterable[Table]) -> set[str]:
-    return {each.first_table_id for each in tables}
+    return {each.lineage_id for each in tables}
 
 
 async def _each[T, R](work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:

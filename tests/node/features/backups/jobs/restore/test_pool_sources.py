@@ -66,6 +66,22 @@ async def test_whichever_object_lacks_its_key_is_named():
     assert pool.tables == {}
 
 
+@in_virtual_time
+async def test_a_pool_that_cannot_be_read_is_named_because_it_may_be_a_successor():
+    async def lacks_key(verb, name):
+        if verb == "get" and second.owner in name:
+            raise KeyMissing("it needs the key 1f")
+
+    first = await ArchivedPool().make("Ann")
+    second = await (await first.lose()).make("Bob")
+    pool = await second.lose()
+    assert (await pool.ask(DryRun=True, Owner=first.owner))["Warnings"] == []
+
+    pool.archive.before = lacks_key
+    (warning,) = (await pool.ask(DryRun=True, Owner=first.owner))["Warnings"]
+    assert second.owner in warning
+
+
 DENYING = document(deny("dynamodb:Scan", Principal="*"))
 
 
