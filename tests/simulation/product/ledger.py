@@ -136,6 +136,7 @@ class Copy:
     is_lost: bool = False  # or given up, or replaced by a recovery
     is_leaving: bool = False
     is_returning: bool = False  # from the request to undelete or recover it, until it is ACTIVE
+    recovered: tuple[Copy, float] | None = None  # from which copy, and when that was sealed
     arn: str = ""
     table_id: str = ""
     streams: dict[str, Stream] = field(default_factory=dict)

@@ -230,8 +230,10 @@ async def _restore_pool(scene, lost, region, served):
             copy, found = await backups.filled(scene, source.table, region, name)
             restored.append((copy, found))
             await _judge_denial(source, region, shown)
+            at = each.get("RestoreDateTime", 0) - EPOCH_SECONDS
+            while source.recovered and at < source.recovered[1]:  # a backup or window of before
+                source = source.recovered[0]
             if each["Source"] != "EMPTY" and not source.table.expiring:
-                at = each["RestoreDateTime"] - EPOCH_SECONDS
                 backups.saw_state("a restored pool", source, found, at, at)
     for name, at in promised.items():
         await restore_what_was_shown(scene, region, served[name], at)

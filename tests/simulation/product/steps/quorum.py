@@ -211,7 +211,8 @@ class _Person:
         except Refused as error:  # A survivor may have applied more of its log since.
             await run.client.wait(f"a plan is refused: {error}")
             return
-        recovery.sealed_at, heirs = run.now, self._heirs(plan)
+        recovery.sealed_at = run.now
+        heirs = self._heirs(plan)
         with contextlib.ExitStack() as meanwhile:
             for old, new in heirs.items():
                 meanwhile.enter_context(access.denied_from_the_start(old, new))
@@ -305,7 +306,8 @@ class _Person:
             if entry["Becomes"] != table.name:
                 heirs[old] = _new_copy(old, entry["Becomes"], self._pool)
             elif table.successor:  # Otherwise the survivors have missed that it became global.
-                heirs[old] = Copy(table.successor, self._pool)
+                origin = old, self._recovery.sealed_at
+                heirs[old] = Copy(table.successor, self._pool, recovered=origin)
         return heirs
 
     async def _judge(self, plan, status, heirs):
