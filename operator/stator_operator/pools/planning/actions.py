@@ -86,7 +86,7 @@ class LabelClaim:
 class Annotate:
     """Set annotations of this very object. None removes one."""
 
-    kind: Literal["Pod", "Secret"]
+    kind: Literal["Pod", "Secret", "StoragePool"]
     name: str
     uid: str
     annotations: Mapping[str, str | None]

@@ -17,6 +17,7 @@ from stator_operator import naming
 from stator_operator.kubernetes.applied import digest
 from stator_operator.pools.observation import ObservedPool, Unborn
 from stator_operator.pools.planning.actions import (
+    Annotate,
     AnnotateClaim,
     Delete,
     GiveBirth,
@@ -25,7 +26,7 @@ from stator_operator.pools.planning.actions import (
 )
 from stator_operator.resources.storage_pool import Pool
 
-# On a pool: the incarnation whose volumes are gone. It fits once, so it may stay in a manifest.
+# On a pool: the incarnation whose volumes are gone. It is removed if that one leads again.
 DISCARD_ANNOTATION: Final = f"{naming.GROUP_LABEL}/discard-incarnation"
 
 
@@ -45,6 +46,8 @@ def plan_birth(pool: Pool, observed: ObservedPool, now: float, draft: Plan) -> N
     """Record, give, adopt or discard a birth. `now` is in epoch seconds."""
     recorded = _latest_record(pool, observed)
     if observed.incarnation is not None:
+        if _is_discarded(pool, _Record(observed.incarnation)):  # Its volumes were not gone.
+            draft.do(Annotate("StoragePool", pool.name, pool.uid, {DISCARD_ANNOTATION: None}))
         _write(observed.incarnation, observed, draft)
     elif _is_discarded(pool, recorded):
         # A supervisor that has met an incarnation takes no birth, so they all start again.

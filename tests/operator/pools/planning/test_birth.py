@@ -220,6 +220,21 @@ def test_an_incarnation_that_leads_is_not_discarded():
     story(tell)
 
 
+def test_a_discard_is_void_once_its_incarnation_has_led_again():
+    async def tell(operators, server, supervisors):
+        await operators.until_rest()
+        do_as_told(server, f"{DISCARD_ANNOTATION}={supervisors.births[0]}")
+        await operators.until_rest()
+        pods = server.of("Pod")
+
+        supervisors.silent = set(PODS)  # Nobody leads for a while.
+        await rounds(operators)
+
+        assert (records(server), server.of("Pod")) == (set(supervisors.births), pods)
+
+    story(tell)
+
+
 def test_a_survivor_that_is_late_is_waited_for_without_a_word_of_loss():
     async def tell(operators, server, supervisors):
         await operators.until_rest()
