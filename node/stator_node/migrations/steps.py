@@ -30,4 +30,5 @@ CONTROL_STEPS: Final[dict[str, str]] = {
     "revisions": "stator_node.migrations.catalog:revisions",
     "excluded nodes": "stator_node.migrations.excluded_nodes:changes",
     "archive home": "stator_node.migrations.feature_records:archive_home",
+    "dead letters": "stator_node.migrations.dead_letters:changes",
 }

@@ -62,7 +62,7 @@ def _holds_pool(entry: Members, table_name: str) -> bool:
     if (shown := entry["description"]) is None:
         return False
     is_protected = bool(shown.get("DeletionProtectionEnabled"))
-    return is_protected or entry["name"] != dead_letters.table_name(table_name)
+    return is_protected or not dead_letters.is_named_after(entry["name"], table_name)
 
 
 def _why_it_stays(living: list[str], kept: list[str], witnesses: list[str]) -> Waiting:

@@ -161,9 +161,9 @@ class TableObserver:
         if not table_name.endswith(dead_letters.SUFFIX):
             return False
         owner = await self.api.get("Table", pool["metadata"]["namespace"], reference["name"])
-        if owner is None or owner["spec"]["tableName"] == table_name:
+        if owner is None:
             return False
-        return table_name == dead_letters.table_name(owner["spec"]["tableName"])
+        return dead_letters.is_named_after(table_name, owner["spec"]["tableName"])
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
         """Return where a pool's leading supervisor answers, or None. Raises ApiError."""
@@ -200,8 +200,8 @@ class TableObserver:
         except (SupervisorAway, SupervisorRefused) as error:
             raise Unavailable(0, "SupervisorAway", str(error)) from error
         names = [each["name"] for each in said["tables"] if each["description"] is not None]
-        own = table_name, dead_letters.table_name(table_name)
-        return tuple(name for name in names if name not in own)
+        others = (name for name in names if name != table_name)
+        return tuple(name for name in others if not dead_letters.is_named_after(name, table_name))
 
     async def entry(self, supervisor: SupervisorAddress, table_name: str) -> SupervisorEntry | None:
         """Return what the supervisor says of a table, or None if it does not answer."""

@@ -102,7 +102,7 @@ class Shares:
         if table_name in self.owners:
             return self.owners[table_name]
         if table_name.endswith(dead_letters.SUFFIX):
-            return self.owner(table_name.removesuffix(dead_letters.SUFFIX))
+            return self.owner(dead_letters.source_name(table_name))
         for team in self.teams.values():
             if table_name.startswith(team.prefix) and not table_name.startswith(SCRATCH):
                 return team.namespace

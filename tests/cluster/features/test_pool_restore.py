@@ -160,6 +160,8 @@ def check_mapping(pool, uuid):
     states = lambda: {each["UUID"]: each["State"] for each in listed()}
     pool.until(lambda: states() == {uuid: "Disabled"} or None, "the mapping")
     give_up_a_record(pool, uuid)
+    names = pool.call("ListTables")["TableNames"]
+    assert [name for name in names if name.endswith(".dead-letters")] == ["Cache.dead-letters"]
 
 
 def transfer_until_killed(url, seed, answered):

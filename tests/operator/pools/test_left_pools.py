@@ -77,6 +77,7 @@ def test_pool_and_volumes_go_only_when_the_supervisor_says_that_the_table_is_pur
     [
         (dead_letters.table_name("Music"), False, False),
         (dead_letters.table_name("Music"), True, True),
+        ("Music.of-0123abcd.dead-letters", False, False),
         ("Other", False, True),
     ],
 )

@@ -209,7 +209,8 @@ class Triggering:
         return self.service.statuses[self.trigger.uuid]
 
     async def letters(self, limit=100, after=""):
-        return await self.kept.dead_letters.read("Music", self.trigger.uuid, after, limit)
+        names = self.service.dead_letter_tables(self.trigger)
+        return await self.kept.dead_letters.read(names, self.trigger.uuid, after, limit)
 
     async def until(self, is_so, seconds=30):
         async with asyncio.timeout(seconds):

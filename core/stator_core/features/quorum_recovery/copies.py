@@ -115,6 +115,7 @@ def serving_copy(filled: Table, source: Table, name: str, table_id: str, now: fl
         owner=source.owner,
         barred_name=lost_replicas.barred_name(source),
         has_guard=source.has_guard,
+        letters_of=source.letters_of,
         parted=source.parted if source.replication is None else None,
         replaces=source.table_id if source.replication is None else None,
         inherited_lineage_id=source.lineage_id if source.replication is None else None,

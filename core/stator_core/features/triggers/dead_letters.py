@@ -1,4 +1,10 @@
-"""The items of a table of dead letters, version 1: records that a trigger has given up.
+"""The tables of dead letters, whose items are the records that triggers have given up.
+
+Such a table has one source, whose lineage it records in `Table.letters_of`. Its name is
+SOURCE.dead-letters, or SOURCE.of-ID.dead-letters if that was taken. Invariant: a name alone makes
+no table a source. Both must match, because policies and other Regions know a source by its name.
+
+An item, version 1:
 
     trigger   its UUID
     letter    SEQUENCE_NUMBER EVENT_ID PART, so that a Query gives each item's records in order
@@ -10,6 +16,7 @@ The other attributes say why and when. Invariant: a record that is given up twic
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -18,6 +25,7 @@ from stator_core.features.triggers.attempts import GivenUp
 from stator_core.features.triggers.records import NO_STAMP, Record
 from stator_core.json_types import Json
 from stator_core.model.tables.guard import DEAD_LETTERS_SUFFIX
+from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
 
 KEPT_SECONDS: Final = 14 * 86_400
@@ -26,6 +34,32 @@ PART_CHARACTERS: Final = 90_000  # of up to four bytes each
 SUFFIX: Final = DEAD_LETTERS_SUFFIX
 EXPIRES: Final = "expires"
 KEYS: Final = "trigger", "letter"
+# As `letters_of`: a release up to 0.5.0 may have filled it for several tables of one name. Their
+# triggers find their letters in it, but it takes no more, and has no source.
+SHARED: Final = "shared"
+NAME_CHARACTERS_MAX: Final = 255
+_ID_AT_END: Final = re.compile(r"\.of-[0-9a-f]{8}\Z")
+
+
+class Source(NamedTuple):
+    """The table that a trigger is on, which may be deleted."""
+
+    name: str
+    lineage_id: str
+
+    @classmethod
+    def of(cls, table: Table) -> Source:
+        return cls(table.name, table.lineage_id)
+
+    @property
+    def table_names(self) -> tuple[str, ...]:
+        """The names that its table of dead letters may have. It gets the first that is free."""
+        second = _ending_in(self.name, f".of-{self.lineage_id[:8]}{SUFFIX}")
+        # `source_name` would take such a name's own end for the id.
+        return (second,) if _ID_AT_END.search(self.name) else (table_name(self.name), second)
+
+    def owns(self, letters: Table) -> bool:
+        return letters.letters_of == self.lineage_id and letters.name in self.table_names
 
 
 class Letter(NamedTuple):
@@ -52,7 +86,23 @@ class Letter(NamedTuple):
 
 
 def table_name(source: str) -> str:
-    return source[: 255 - len(SUFFIX)] + SUFFIX
+    """Return the usual name for the dead letters of the table `source`."""
+    return _ending_in(source, SUFFIX)
+
+
+def source_name(name: str) -> str:
+    """Return the name that dead letters are named after, as far as it fits, or else `name`."""
+    return _ID_AT_END.sub("", name.removesuffix(SUFFIX)) if name.endswith(SUFFIX) else name
+
+
+def is_named_after(name: str, source: str) -> bool:
+    """Return whether the dead letters of some table called `source` may have this name."""
+    ending = name.removeprefix(source_name(name))
+    return bool(ending) and name != source and name == _ending_in(source, ending)
+
+
+def _ending_in(source: str, ending: str) -> str:
+    return source[: NAME_CHARACTERS_MAX - len(ending)] + ending
 
 
 def definition(source: str) -> Json:

@@ -122,11 +122,11 @@ class Target(Record):
 class Definition(Record):
     """What a partition's leader needs to know to deliver for a trigger.
 
-    `target` is None if nothing is bound to the function. `dead_letters` is the state of their
-    table. `function_arn` is the ARN by which the function is called, with its version or alias.
-    `on_failure` is the queue or topic that is told of what is given up, if one is bound.
-    `has_fed_index` says that its target is a search index that has taken records of this trigger
-    before.
+    `target` is None if nothing is bound to the function. `dead_letters` is the state of the
+    table `dead_letter_table`. `function_arn` is the ARN by which the function is called, with its
+    version or alias. `on_failure` is the queue or topic that is told of what is given up, if one is
+    bound. `has_fed_index` says that its target is a search index that has taken records of this
+    trigger before.
     """
 
     uuid: str
@@ -138,6 +138,7 @@ class Definition(Record):
     function_arn: str = ""
     on_failure: Target | None = None
     has_fed_index: bool = False
+    dead_letter_table: str = ""
 
     @property
     def feeds_index(self) -> bool:

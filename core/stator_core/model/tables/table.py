@@ -274,9 +274,11 @@ class Table(Record):
     # The TableId of the table that it stands in for. That one may have had later items or settings,
     # so nothing that deleted or sent there goes on here unasked.
     replaces: str | None = None
-    inherited_lineage_id: str | None = None  # only in a recovery's copy: see `lineage_id`
+    inherited_lineage_id: str | None = None  # only in a copy: see `lineage_id`
     # The name of the strong table whose outdated items it has. It must never pass for that table.
     barred_name: str | None = None
+    # The `lineage_id` of the table whose dead letters it was made for: `triggers/dead_letters.py`.
+    letters_of: str | None = None
     # Given by the catalog at each save, from the pool's one counter: see `revisions.py`.
     # Descriptions that say the same are equal, whatever their revisions.
     revision: int = field(default=0, compare=False)
@@ -388,7 +390,7 @@ class Table(Record):
 
     @property
     def lineage_id(self) -> str:
-        """Its very first TableId, which neither an undeletion nor a recovery changes."""
+        """Its very first TableId, which no undeletion, recovery or restore of its pool changes."""
         return self.inherited_lineage_id or self.first_table_id
 
     @property

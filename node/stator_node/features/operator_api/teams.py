@@ -97,11 +97,11 @@ class Teams:
         sources = (
             table
             for table in (*self._catalog.tables.values(), *deleted)
-            if table.name != name and dead_letters.table_name(table.name) == name
+            if dead_letters.is_named_after(name, table.name)
         )
         return next(sources, None)
 
     def _by_prefix(self, name: str) -> str:
-        source = name.removesuffix(dead_letters.SUFFIX)
+        source = dead_letters.source_name(name)
         teams = (team for prefix, team in self.namespaces.items() if source.startswith(prefix))
         return POOL if name.startswith(SCRATCH) else next(teams, POOL)

@@ -45,7 +45,7 @@ class DeadLetterOperations:
     async def _delete(self, body: Json, _: Caller) -> Json:
         trigger = self._trigger(body)
         letters, marker = await self._read(trigger, body, PAGE_MAX)
-        await self._kept.dead_letters.delete(trigger.table_name, letters)
+        await self._remove(trigger, letters)
         return {"Deleted": len(letters)} | _next(marker)
 
     async def _redrive(self, body: Json, _: Caller) -> Json:
@@ -86,7 +86,7 @@ class DeadLetterOperations:
         if outcome.refused:  # These letters stay, and the later ones are still sent.
             answer |= {"Refused": len(outcome.refused), "Reason": one_line(outcome.refused[0][1])}
         try:
-            await self._kept.dead_letters.delete(trigger.table_name, [letters[i] for i in taken])
+            await self._remove(trigger, [letters[i] for i in taken])
         except DynamoDBError as error:
             return answer | {"Problem": f"Delivered dead letters were not deleted: {error}"}
         return answer | (_next(marker) if outcome.problem is None else {"Problem": outcome.problem})
@@ -105,7 +105,7 @@ class DeadLetterOperations:
             finally:  # After the read, because that goes to whichever table has the name.
                 self._check_table(trigger)
             (current if is_current(each.record, item) else outdated).append(each)
-        await tables.delete(source, outdated)
+        await self._remove(trigger, outdated)
         return current
 
     def _check_table(self, trigger: Trigger) -> None:
@@ -116,11 +116,13 @@ class DeadLetterOperations:
             )
 
     async def _read(self, trigger: Trigger, body: Json, limit: int) -> tuple[list[Letter], str]:
-        """Read a page of letters, but none from a table of that name that somebody else made."""
-        if not self._kept.service.has_dead_letters(trigger):
-            return [], ""
-        after = body.get("Marker", "")
-        return await self._kept.dead_letters.read(trigger.table_name, trigger.uuid, after, limit)
+        names, after = self._kept.service.dead_letter_tables(trigger), body.get("Marker", "")
+        return await self._kept.dead_letters.read(names, trigger.uuid, after, limit)
+
+    async def _remove(self, trigger: Trigger, letters: list[Letter]) -> None:
+        await self._kept.dead_letters.delete(
+            self._kept.service.dead_letter_tables(trigger), letters
+        )
 
     def _trigger(self, body: Json) -> Trigger:
         trigger = self._kept.service.triggers.get(body["UUID"])

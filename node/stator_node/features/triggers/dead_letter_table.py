@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
@@ -32,30 +32,38 @@ Execute = Callable[[str, Json], bytes | Pending[bytes]]
 
 
 class DeadLetterTables:
-    """Accesses the tables of dead letters. `source` always names the table that a trigger is on."""
+    """Accesses the tables of dead letters by their names."""
 
     def __init__(self, execute: Execute, clock: Clock) -> None:
         self._execute = execute
         self._clock = clock
 
-    async def put(self, source: str, uuid: str, given_up: GivenUp) -> None:
+    async def put(self, name: str, uuid: str, given_up: GivenUp) -> None:
         items = dead_letters.items_of(uuid, given_up, self._clock.now())
-        await self._write(source, [{"PutRequest": {"Item": each}} for each in items])
+        await self._write(name, [{"PutRequest": {"Item": each}} for each in items])
 
-    async def delete(self, source: str, letters: Iterable[Letter]) -> None:
-        keys = (key for each in letters for key in each.keys)
-        await self._write(source, [{"DeleteRequest": {"Key": each}} for each in keys])
+    async def delete(self, names: Sequence[str], letters: Iterable[Letter]) -> None:
+        writes = [{"DeleteRequest": {"Key": key}} for each in letters for key in each.keys]
+        for name in names:
+            await self._write(name, writes)
 
     async def read(
-        self, source: str, uuid: str, after: str, limit: int
+        self, names: Sequence[str], uuid: str, after: str, limit: int
     ) -> tuple[list[Letter], str]:
         """Return the oldest letters after a marker, and the next marker, which is "" at the end."""
+        pages = [await self._page(name, uuid, after, limit) for name in names]
+        letters = {letter.marker: letter for page, _ in pages for letter in page}
+        markers, ends = sorted(letters), [end for _, end in pages if end]
+        end = min(ends + markers[limit - 1 : -1], default="")
+        return [letters[marker] for marker in markers if not end or marker <= end], end
+
+    async def _page(self, name: str, uuid: str, after: str, limit: int) -> tuple[list[Letter], str]:
         items: list[Item] = []
         letters: list[Letter] = []
         last = after
         while True:
             try:
-                page = await self._ask("Query", _query(source, uuid, last, limit + 1))
+                page = await self._ask("Query", _query(name, uuid, last, limit + 1))
             except ResourceNotFoundException:
                 return [], ""
             items += page["Items"]
@@ -76,8 +84,8 @@ class DeadLetterTables:
         item: Item | None = found.get("Item")
         return item
 
-    async def _write(self, source: str, writes: list[Json]) -> None:
-        name, tries = dead_letters.table_name(source), itertools.count(1)
+    async def _write(self, name: str, writes: list[Json]) -> None:
+        tries = itertools.count(1)
 
         async def pause(_: float) -> None:
             if next(tries) == TRIES_MAX:  # The deliverer must not wait for long.
@@ -92,9 +100,9 @@ class DeadLetterTables:
         return orjson.loads(await answer_to(self._execute(operation, body)))
 
 
-def _query(source: str, uuid: str, after: str, limit: int) -> Json:
+def _query(name: str, uuid: str, after: str, limit: int) -> Json:
     return {
-        "TableName": dead_letters.table_name(source),
+        "TableName": name,
         "KeyConditionExpression": "#t = :t AND letter > :after",
         "ExpressionAttributeNames": {"#t": "trigger"},
         "ExpressionAttributeValues": {":t": {"S": uuid}, ":after": {"S": after or " "}},

@@ -20,6 +20,7 @@ from typing import Final
 
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers import mappings, members, objects, progress
+from stator_core.features.triggers.dead_letters import Source
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import (
     TRIGGERS_OF_A_TABLE_MAX,
@@ -105,8 +106,8 @@ class TriggerService:
         self._kinesis = kinesis
         self._dead_letters = DeadLetterKeeping(role)
         self._changes = self._told = 0  # how many there were, and how many all nodes know
-        self._making: dict[str, asyncio.Task[None]] = {}  # tables of dead letters, by source
-        self._not_made: dict[str, str] = {}  # why not
+        self._making: dict[Source, asyncio.Task[None]] = {}  # their tables of dead letters
+        self._not_made: dict[Source, str] = {}  # why not
         role.before_undeletion.append(self._before_undeletion)
 
     async def save(self, *triggers: Trigger) -> None:
@@ -151,20 +152,23 @@ class TriggerService:
         is_mapping = mappings.is_mapping(trigger)
         target = self._functions.get(trigger.function) if is_mapping else self._kinesis()
         counts = self.statuses.get(trigger.uuid, Status()).counts
+        last = self.last_table_of(trigger)
+        state, letters = self._dead_letters.state(_source_of(trigger, last), last)
         return Definition(
             trigger.uuid,
             trigger.function,
             trigger.settings,
             target and mappings.with_limit(trigger, target),
             trigger.is_enabled,
-            self._dead_letters.state(trigger.table_name, self.last_table_of(trigger)),
+            state,
             mappings.function_arn(trigger) if "EventSourceArn" in trigger.shown else "",
             self._on_failure_of(trigger),
             bool(target and counts[progress.delivered_to(target.place)]),
+            letters,
         )
 
-    def has_dead_letters(self, trigger: Trigger) -> bool:
-        return self._dead_letters.readable(trigger.table_name) is not None
+    def dead_letter_tables(self, trigger: Trigger) -> list[str]:
+        return self._dead_letters.readable(_source_of(trigger, self.last_table_of(trigger)))
 
     def table_of(self, trigger: Trigger) -> Table | None:
         table = self._catalog.tables.get(trigger.table_name)
@@ -383,7 +387,6 @@ class TriggerService:
 
     def _note_ends(self) -> None:
         self.follow_replacements()
-        self._dead_letters.follow_replacements()
         for trigger in list(self.triggers.values()):
             table, label = self.table_of(trigger), trigger.feed.stream_label
             streams = table and table.stream_view and table.latest_stream_label
@@ -428,7 +431,8 @@ class TriggerService:
 
         The report then says why that has failed.
         """
-        source, keeping = trigger.table_name, self._dead_letters
+        last, keeping = self.last_table_of(trigger), self._dead_letters
+        source = _source_of(trigger, last)
 
         async def take(step: Callable[[], Awaitable[None]], failure: str) -> None:
             try:
@@ -440,14 +444,18 @@ class TriggerService:
                 del self._making[source]
 
         if told.needs_dead_letters:
-            work = partial(keeping.make, source, self.last_table_of(trigger)), "cannot be made"
-        elif keeping.lacks_key(source):
+            work = partial(keeping.make, source, last), "cannot be made"
+        elif keeping.lacking_key(source):
             work = partial(keeping.give_key, source), "cannot get its source's key"
         else:
             return told
         if source not in self._making:
             self._making[source] = asyncio.create_task(take(*work))
         return replace(told, problem=self._not_made.get(source, told.problem))
+
+
+def _source_of(trigger: Trigger, last: Table | None) -> Source:
+    return Source(trigger.table_name, trigger.table_id if last is None else last.lineage_id)
 
 
 def _with_past(told: Progress, past: Progress) -> Progress:

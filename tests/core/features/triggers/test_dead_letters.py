@@ -1,7 +1,16 @@
-"""The items of dead letters, version 1."""
+"""The names of the tables of dead letters, and their items, version 1."""
+
+import pytest
 
 from stator_core.features.triggers.attempts import GivenUp
-from stator_core.features.triggers.dead_letters import PART_CHARACTERS, items_of, letters_in
+from stator_core.features.triggers.dead_letters import (
+    PART_CHARACTERS,
+    Source,
+    is_named_after,
+    items_of,
+    letters_in,
+    source_name,
+)
 from stator_core.features.triggers.records import NO_STAMP, Record
 
 RECORD = Record(NO_STAMP, "", "17", "e", b"{}")
@@ -34,3 +43,17 @@ def test_what_is_not_whole_or_not_ours_is_passed_over():
 
     assert len([*letters_in(large)]) == 1
     assert [each.record for each in letters_in([large[0], GOLDEN, *others])] == [RECORD]
+
+
+def test_the_second_name_has_the_start_of_the_sources_id():
+    names = "Pay.dead-letters", "Pay.of-0123abcd.dead-letters"
+
+    assert Source("Pay", "0123abcd-4567").table_names == names
+
+
+@pytest.mark.parametrize("source", ["Pay", "Pay.of-89abcdef", "Pay.dead-letters", "x" * 255])
+def test_each_name_leads_back_to_its_source(source):
+    for name in Source(source, "0123abcd-4567").table_names:
+        assert len(name) <= 255 and source_name(name)[:230] == source[:230]
+        assert is_named_after(name, source)
+        assert not any(is_named_after(name, other) for other in (name, "Pa", "Other"))

@@ -108,6 +108,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         replaces="former-id",
         inherited_lineage_id="first-id",
         barred_name="Ledger",
+        letters_of="source-id",
         limited_changes=(LimitedChange("class", 1.5),),
         policy_deletions=(PolicyDeletion(None, 7),),
         insight_updates=(InsightUpdate(1, "THROTTLED_KEYS", 1.5),),

@@ -5,6 +5,8 @@ import asyncio
 import orjson
 
 from stator_core.features.triggers import dead_letters
+from stator_core.features.triggers.attempts import GivenUp
+from stator_core.features.triggers.records import Record
 from stator_node.features.triggers import archived_triggers, destinations
 from support import virtual_hosts
 from support.one_node import Node
@@ -64,7 +66,6 @@ def test_they_come_back_disabled_and_a_mapping_misses_no_write_of_the_new_pool()
             "disabled mappings": 1,
             "disabled Kinesis destinations": 1,
         }
-        await new.call("CreateTable", **dead_letters.definition("Music"))
         for kind, records in offered.items():
             new.role.archived[kind].restore(records)
         await new.restart()
@@ -103,13 +104,34 @@ def test_the_archived_record_is_of_version_1_and_a_later_one_is_passed_over():
         (offered, _), new = await lost_pool(), await Pool().start()
         record = offered["triggers"]["Music"]
         assert (record["version"], [*record]) == (1, ["version", "mappings", "destinations"])
-        assert offered["dead-letters"] == {LETTERS: {"version": 1}}
 
         await new.make_music()
         new.role.archived["triggers"].restore({"Music": record | {"version": 2}})
         await asyncio.sleep(5)
 
         assert not new.service.triggers and not await new.destinations()
+        await new.role.stop()
+
+    virtual_hosts.run(main())
+
+
+def test_the_dead_letters_in_an_archive_of_0_5_0_are_read_and_take_no_more():
+    async def main():
+        new = await Pool().start()
+        await new.make_music()
+        await new.call("CreateTable", **dead_letters.definition("Music"))
+        await new.add(retries=0)
+        await asyncio.sleep(2)
+        old = GivenUp([Record(0, "", "1", "id", b"{}")], "Why", 1, None)
+        await new.kept.dead_letters.put(LETTERS, new.trigger.uuid, old)
+
+        new.role.archived["dead-letters"].restore({LETTERS: {"version": 1}})
+        new.handling.handler = poisoned(1)
+        await new.put(1)
+        await new.until(lambda: new.status.counts["DeadLetters"])
+
+        assert len((await new.letters())[0]) == 2
+        assert (await new.call("Scan", TableName=LETTERS))["Count"] == 1
         await new.role.stop()
 
     virtual_hosts.run(main())

@@ -37,12 +37,25 @@ async def test_a_table_of_that_name_that_somebody_else_made_gets_no_dead_letter(
     await music.call("CreateTable", **dead_letters.definition("Music"))
     music.function.handler = poisoned(1)
     await backlog(music, 1, 2, retries=0, batch_size=1)
-    await asyncio.sleep(10)
-    assert "Somebody else has made a table" in music.status.progress.problem
-    assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
 
-    await music.call("DeleteTable", TableName="Music.dead-letters")
     await music.has_taken(2)
+    assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
+    assert len((await music.letters())[0]) == 1
+
+
+@in_one_process
+async def test_a_trigger_waits_while_others_have_both_names(music):
+    names = dead_letters.Source.of(music.table).table_names
+    for name in names:
+        await music.call("CreateTable", **dead_letters.definition("Music") | {"TableName": name})
+    music.function.handler = poisoned(1)
+    await backlog(music, 1, 2, retries=0, batch_size=1)
+    await asyncio.sleep(10)
+    assert f"cannot be made: Table already exists: {names[1]}" in music.status.progress.problem
+
+    await music.call("DeleteTable", TableName=names[1])
+    await music.has_taken(2)
+    assert not (await music.call("Scan", TableName=names[0]))["Items"]
     assert len((await music.letters())[0]) == 1
 
 
@@ -87,7 +100,7 @@ async def test_a_table_that_somebody_else_made_after_a_refused_creation_gets_non
     await asyncio.sleep(10)
 
     assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
-    assert "Somebody else has made a table" in music.status.progress.problem
+    assert len((await music.letters())[0]) == 1
 
 
 @in_one_process
@@ -124,3 +137,17 @@ async def test_a_key_that_was_named_before_encryption_was_on_is_not_asked_for(mu
     await backlog(music, 1, retries=0)
 
     assert not await key_of_letters(music)
+
+
+@in_one_process
+async def test_dead_letters_keep_their_key_when_a_later_table_of_the_name_has_another(music):
+    await give_own_key(music)
+    music.function.handler = poisoned(1)
+    await backlog(music, 1, retries=0)
+    assert await key_of_letters(music) == "own"
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+
+    await music.make_music(SSESpecification=OWN_KEY | {"KMSMasterKeyId": "other"})
+
+    assert await key_of_letters(music) == "own"

@@ -13,6 +13,7 @@ from stator_core.features.triggers.records import Record
 from support.triggers.triggering import in_a_cluster, in_one_process, number_of, poisoned
 
 LIST, REDRIVE, DELETE = (f"Stator{verb}DeadLetters" for verb in ("List", "Redrive", "Delete"))
+LETTERS = dead_letters.table_name("Music")
 
 
 async def give_up(music, *numbers, **members):
@@ -78,7 +79,7 @@ async def test_no_batch_is_larger_than_lambdas(music):
     named = await give_up(music, 1)
     await music.ask(DELETE, **named)
     large = [Record(0, "", f"{n:02}", "id", orjson.dumps("x" * 3_100_000)) for n in range(2)]
-    await music.kept.dead_letters.put("Music", named["UUID"], GivenUp(large, "Why", 1, None))
+    await music.kept.dead_letters.put(LETTERS, named["UUID"], GivenUp(large, "Why", 1, None))
     music.function.handler = lambda _: None
 
     first = await music.ask(REDRIVE, **named)
@@ -93,7 +94,7 @@ async def test_nothing_is_sent_from_a_table_that_somebody_else_has_made(music):
     await music.call("CreateTable", **dead_letters.definition("Music"))
     await asyncio.sleep(2)
     forged = GivenUp([Record(0, "", "1", "id", b"{}")], "Why", 1, None)
-    await music.kept.dead_letters.put("Music", named["UUID"], forged)
+    await music.kept.dead_letters.put(LETTERS, named["UUID"], forged)
 
     assert (await music.ask(REDRIVE, **named), music.function.events) == ({"Delivered": 0}, [])
 

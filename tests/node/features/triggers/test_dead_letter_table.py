@@ -21,5 +21,5 @@ async def test_a_record_larger_than_an_item_is_kept_whole_and_letters_come_in_pa
     last, end = await music.letters(2, marker)
     sent = [record for each in music.function.events for record in each["Records"]]
     assert [orjson.loads(each.record.json) for each in first + last] == sent and not end
-    await music.kept.dead_letters.delete("Music", first)
+    await music.kept.dead_letters.delete(["Music.dead-letters"], first)
     assert await music.letters() == (last, "")

@@ -3,29 +3,31 @@
 They hold whole items, also earlier ones, under keys of their own. Invariant: whoever reads, writes
 or copies them may scan their source and read its stream, whatever the keys and attributes. They
 may be the only copy, so whoever changes or deletes them may do the same to their source.
+Where the source is not known, only administrators may.
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
 from stator_core.features.access.authorization.items import selection
 from stator_core.features.access.authorization.required import (
+    ARCHIVED_TABLE,
+    KEPT_TABLE,
     ON_ITEMS,
+    ONLY_ADMINISTRATORS,
     TABLE,
     Permission,
     TableLookup,
     policy_in_force,
 )
 from stator_core.features.triggers import dead_letters
-from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.features.triggers.dead_letters import Source
 from stator_core.model.policies.context import SELECT
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.description import stream_label
-from stator_core.model.tables.former import former_tables
 from stator_core.model.tables.table import Table
 
 _REACH_ITEMS: Final = frozenset(
@@ -49,16 +51,14 @@ _CHANGE: Final = frozenset(
         *("PutResourcePolicy", "DeleteResourcePolicy"),
     )
 )
-# A deleted table's triggers go on until its stream ends, and expiry may lag as long.
-_LETTERS_LAST_SECONDS: Final = dead_letters.KEPT_SECONDS + 2 * STREAM_RETENTION_SECONDS
 _OF_SOURCE: Final = (
     ". The table {} holds its items, so that needs dynamodb:Scan on it and dynamodb:GetRecords on "
     "its stream, without conditions on keys or attributes"
 )
 _OF_A_CHANGE: Final = ". The table {} holds its items, so a change needs the same permission on it"
-_OF_A_DELETED_SOURCE: Final = (
-    ". It may hold items of a deleted table, whose policy is not known. Ask an administrator to "
-    "read or delete it, or use `stator triggers dead-letters`"
+_OF_AN_UNKNOWN_SOURCE: Final = (
+    ". It may hold items of a table whose policy is not known, such as a deleted one. Ask an "
+    "administrator to read or delete it, or use `stator triggers dead-letters`"
 )
 
 
@@ -86,14 +86,7 @@ def _on_sources(need: Permission, table_lookup: TableLookup) -> Iterator[Permiss
     if table_lookup.is_remote or region not in ("", table_lookup.region):
         yield from _in_another_region(need, name, part, note, table_lookup)
         return
-    letters = table_lookup.find(name)
-    if letters is not None and letters.key_names != dead_letters.KEYS:
-        if _is_of(letters, part, need):
-            return  # Somebody's own table has such a name.
-        letters = None
-    sources = _sources_of(name, table_lookup)
-    if letters is None and not (sources or part or need.lookup):
-        return  # There is no such table.
+    sources, are_known = _sources_of(need, name, part, table_lookup)
     for source in sources:
         # The source may be dead letters too.
         if need.action in _REACH_ITEMS:
@@ -105,31 +98,53 @@ def _on_sources(need: Permission, table_lookup: TableLookup) -> Iterator[Permiss
                 same.table, same.tags = source, source.tags
                 same.policy = policy_in_force(source, None)
             yield from (same, *on_sources([same], table_lookup))
-    if (policy := _for_unknown_sources(letters, sources)) is not None:
-        yield Permission(
-            need.action, need.resource, policy=policy, is_implied=True, note=_OF_A_DELETED_SOURCE
-        )
+    if not are_known:
+        yield _for_administrators(need)
 
 
-def _is_of(table: Table, part: str, need: Permission) -> bool:
-    """Return whether a need is about this table. Streams and backups outlive earlier namesakes."""
+def _sources_of(
+    need: Permission, name: str, part: str, table_lookup: TableLookup
+) -> tuple[list[Table], bool]:
+    """Return the living and deleted tables whose items a need may reach, and if those are all."""
+    namesakes = _named_in(name, table_lookup)
+    reached = _reached(need, name, part, table_lookup)
+    if not reached:  # A table that is missing here has no items, or has only just been made.
+        return namesakes, not (part or need.lookup)
+    # With other keys it is somebody's own table of such a name.
+    letters = [table for table in reached if table.key_names == dead_letters.KEYS]
+    sources = [[it for it in namesakes if Source.of(it).owns(table)] for table in letters]
+    return [source for its in sources for source in its], all(sources)
+
+
+def _reached(need: Permission, name: str, part: str, table_lookup: TableLookup) -> list[Table]:
+    """Return the known tables of this name that a need may be about."""
+    present, kind = table_lookup.find(name), need.lookup and need.lookup.kind
+    if kind == KEPT_TABLE:
+        tables = filter(None, (present, *table_lookup.deleted()))
+        return [table for table in tables if table.name == name and table.is_kept]
+    return [present] if present and kind != ARCHIVED_TABLE and _is_of(present, part) else []
+
+
+def _is_of(table: Table, part: str) -> bool:
+    """Return whether a part is this table's. Streams and backups outlive earlier namesakes."""
     match part.split("/"):
         case ["stream", label]:
             return label >= stream_label(table.created)
         case ["backup", dated]:
             return dated >= f"{int(table.created * 1000):014d}"
-    return need.lookup is None
+    return True
 
 
-def _sources_of(name: str, table_lookup: TableLookup) -> list[Table]:
-    """Return the living and deleted tables that share these dead letters. Long names are cut."""
-    stem = name.removesuffix(dead_letters.SUFFIX)
-    is_cut = dead_letters.table_name(f"{stem}x") == name
-    living = map(table_lookup.find, table_lookup.names() if is_cut else [stem])
-    tables = {it.identifier: it for it in (*table_lookup.deleted(), *living) if it is not None}
-    return [
-        it for it in tables.values() if it.name != name and dead_letters.table_name(it.name) == name
-    ]
+def _named_in(name: str, table_lookup: TableLookup) -> list[Table]:
+    """Return the living and deleted tables that dead letters of this name may be named after."""
+    names = table_lookup.names() if _may_be_cut(name) else [dead_letters.source_name(name)]
+    known = filter(None, (*table_lookup.deleted(), *map(table_lookup.find, names)))
+    tables = {table.identifier: table for table in known}
+    return [table for table in tables.values() if dead_letters.is_named_after(name, table.name)]
+
+
+def _may_be_cut(name: str) -> bool:
+    return len(name) == dead_letters.NAME_CHARACTERS_MAX
 
 
 def _reading(source: Table) -> Iterator[Permission]:
@@ -171,8 +186,10 @@ def _same_change(need: Permission, source_arn: str, name: str, part: str) -> Per
 def _in_another_region(
     need: Permission, name: str, part: str, note: str, table_lookup: TableLookup
 ) -> Iterator[Permission]:
-    arn = need.resource.partition(dead_letters.SUFFIX + "/")[0].removesuffix(dead_letters.SUFFIX)
-    source = name.removesuffix(dead_letters.SUFFIX)
+    source = dead_letters.source_name(name)
+    arn = f"{need.resource.partition(':table/')[0]}:table/{source}"
+    if _may_be_cut(name):
+        yield _for_administrators(need)
     if need.action in _REACH_ITEMS:
         scan = Permission("dynamodb:Scan", arn, {SELECT: selection(False)}, is_of_any_item=True)
         yield table_lookup.looked_up(replace(scan, note=note), TABLE, source, need.region)
@@ -184,24 +201,6 @@ def _in_another_region(
         yield same if part else table_lookup.looked_up(same, TABLE, source, need.region)
 
 
-def _for_unknown_sources(letters: Table | None, sources: list[Table]) -> str | None:
-    """Return a policy that refuses all but administrators, unless every source is known.
-
-    A source that got its name after its dead letters may follow a table that is forgotten.
-    """
-    condition: dict[str, dict[str, object]] = {"StringNotEquals": {"aws:PrincipalType": "Account"}}
-    if sources:
-        later = [it.created for it in sources if letters and not _precedes(it, letters)]
-        if not later:
-            return None
-        ends = int(max(later)) + _LETTERS_LAST_SECONDS
-        condition["NumericLessThan"] = {"aws:EpochTime": ends}
-    denial = {"Effect": "Deny", "Action": "*", "Principal": "*", "Resource": "*"}
-    return json.dumps({"Statement": denial | {"Condition": condition}})
-
-
-def _precedes(source: Table, letters: Table) -> bool:
-    if any(each.name != source.name for each in former_tables(source)):
-        return source.created <= letters.created
-    # An undeletion keeps the identifier, and the restore of a pool makes both in any order.
-    return source.identifier < letters.identifier or bool(source.fill and letters.fill)
+def _for_administrators(need: Permission) -> Permission:
+    policy, note = ONLY_ADMINISTRATORS, _OF_AN_UNKNOWN_SOURCE
+    return Permission(need.action, need.resource, policy=policy, is_implied=True, note=note)

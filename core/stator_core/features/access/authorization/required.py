@@ -57,6 +57,11 @@ EVERY: Final = "*"  # as the name of a table
 ON_ITEMS: Final = (
     "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
 )  # fmt: skip
+# A resource policy for copies of items whose own policies are not known or do not cover them.
+ONLY_ADMINISTRATORS: Final = (
+    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
+    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}'
+)
 _OF_ITEMS: Final = frozenset((context.LEADING_KEYS, context.ATTRIBUTES))
 _OF_SCHEMA: Final = _OF_ITEMS | {context.FULL_TABLE_SCAN}
 

@@ -70,13 +70,19 @@ def check_empty_tables(request: RestoreAll, tables: Iterable[TablePlan]) -> None
 
 
 def guarded_as(new: Table, source: Table) -> Table:
-    """Give a table that is yet to be filled its source's own policy, tags and owner.
+    """Give a table that is yet to be filled its source's own policy, tags, owner and lineage.
 
     Gateways hear of a change after the catalog does, so a policy that came later could be removed
     by a user whom it denies. A table whose job fails is kept with them, too.
     """
     owner = new.owner if source.owner is None else source.owner
-    return new.changed(policies=policies_for(source, new.arn, None), tags=source.tags, owner=owner)
+    return new.changed(
+        policies=policies_for(source, new.arn, None),
+        tags=source.tags,
+        owner=owner,
+        inherited_lineage_id=source.lineage_id,
+        letters_of=source.letters_of,
+    )
 
 
 def with_settings(filled: Table, source: Table, now: float) -> Table:

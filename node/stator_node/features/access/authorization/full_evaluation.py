@@ -249,7 +249,8 @@ class FullEvaluation:
         for table in found if isinstance(found, list) else ():
             for need in (each for each in needs if each.missing_table == name):
                 part = need.resource.partition(f":table/{name}")[2]
-                if part.startswith("/stream/"):  # A lookup lacks their policies.
+                # A lookup lacks the policies of streams, and the source of dead letters.
+                if part.startswith("/stream/") or name.endswith(dead_letters.SUFFIX):
                     raise ServiceUnavailable(UNCONFIRMED.format(name))
                 need.resource, need.tags, need.policy = table.arn + part, table.tags, table.policy
                 need.found_owner = table.owner or POOL

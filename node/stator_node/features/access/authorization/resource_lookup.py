@@ -18,6 +18,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization.lookups import Resource, peers_of
 from stator_core.features.access.authorization.required import (
     EVERY,
+    ONLY_ADMINISTRATORS,
     PEERS,
     TABLE,
     Lookup,
@@ -33,11 +34,7 @@ from stator_node.roles.control import Finder
 MESSAGE: Final = "resources"
 ANSWER_SECONDS: Final = 3.0
 # A rehearsal's table has all items of another, and none of the Denies that name that one.
-_OF_REHEARSALS: Final = ResourcePolicy(
-    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
-    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}',
-    "0",
-)
+_OF_REHEARSALS: Final = ResourcePolicy(ONLY_ADMINISTRATORS, "0")
 
 
 def as_authorized(table: Table) -> Table:

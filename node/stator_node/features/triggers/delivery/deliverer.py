@@ -352,7 +352,7 @@ class Deliverer(Consumer):
         while (definition := (self._context.definitions or {}).get(self.uuid)) is not None:
             try:
                 if definition.dead_letters == "ready":
-                    await tables.put(self._table().name, self.uuid, given_up)
+                    await tables.put(definition.dead_letter_table, self.uuid, given_up)
             except DynamoDBError as error:
                 self.complain(f"The table for dead letters takes none: {error}")
             else:

@@ -56,7 +56,9 @@ class Deliverers:
         for each in self._running:
             old, new = (before or {}).get(each.uuid), now.get(each.uuid)
             if old and new:
-                old = replace(old, dead_letters=new.dead_letters)
+                old = replace(
+                    old, dead_letters=new.dead_letters, dead_letter_table=new.dead_letter_table
+                )
             if before is None or old != new:
                 each.interrupt()
         used = {*now, *(each.uuid for each in self._running)}

@@ -4,11 +4,16 @@ import pytest
 
 from stator_core.features.access.authorization.copies import on_sources
 from stator_core.features.access.authorization.evaluator import Evaluator
-from stator_core.features.access.authorization.required import Permission
+from stator_core.features.access.authorization.required import (
+    ARCHIVED_TABLE,
+    KEPT_TABLE,
+    Permission,
+)
+from stator_core.features.backups.requests.restore_all import guarded_as
 from stator_core.features.triggers import dead_letters
 from stator_core.model.policies.context import EPOCH_TIME
 from stator_core.model.policies.principal import administrator
-from stator_core.model.tables.deletion import FormerTable, Undeletion
+from stator_core.model.tables.deletion import Deletion, FormerTable, Undeletion
 from stator_core.model.tables.description import stream_label
 from stator_core.model.tables.table import ResourcePolicy
 from support.access.access_policies import allow, deny, document, user
@@ -22,11 +27,13 @@ DENYING = (ResourcePolicy(document(deny(Principal={"AWS": ANN.arn})), "1"),)
 
 def table(name="Pay", identifier=1, created=0, **members):
     made = active(create_body(TableName=name))
-    return made.changed(identifier=identifier, created=created, **members)
+    table_id = f"{identifier:08x}-id"
+    return made.changed(identifier=identifier, table_id=table_id, created=created, **members)
 
 
-def letters_of(name):
-    return active(dead_letters.definition(name)).changed(identifier=9, created=10)
+def letters_of(name, source=None, **members):
+    made = active(dead_letters.definition(name) | members)
+    return made.changed(identifier=9, created=10, letters_of=(source or table()).lineage_id)
 
 
 LETTERS = letters_of("Pay")
@@ -55,31 +62,62 @@ def test_a_deleted_table_guards_them_and_a_forgotten_one_leaves_them_to_administ
     assert refusal(administrator(ACCOUNT), LETTERS) is None
 
 
-def test_a_new_table_of_the_name_opens_them_only_when_the_old_letters_have_expired():
-    new = table(identifier=12, created=50)
+@pytest.mark.parametrize("created", [5, 50])
+def test_another_table_of_the_name_never_opens_them(created):
+    other = table(identifier=2, created=created)
 
-    assert "Ask an administrator" in refusal(ANN, LETTERS, new, now=15 * DAY)
-    assert refusal(ANN, LETTERS, new, now=17 * DAY) is None
-
-
-@pytest.mark.parametrize("former_name, is_open", [("Pay", True), ("Other", False)])
-def test_an_undeleted_table_opens_only_the_letters_of_its_own_name(former_name, is_open):
-    back = table(
-        created=50, undeletion=Undeletion(1, "id", (FormerTable(former_name, "id", "", 50),))
-    )
-
-    assert (refusal(ANN, LETTERS, back) is None) == is_open
+    assert "Ask an administrator" in refusal(ANN, LETTERS, other, now=17 * DAY)
+    assert refusal(ANN, LETTERS, other, deleted=[table(policies=DENYING)])
+    assert refusal(ANN, LETTERS, other.changed(policies=DENYING), deleted=[table()]) is None
 
 
-def test_all_tables_count_whose_long_names_are_cut_to_the_same():
+@pytest.mark.parametrize("mark", [None, dead_letters.SHARED])
+def test_letters_without_a_source_are_for_administrators(mark):
+    assert "Ask an administrator" in refusal(ANN, LETTERS.changed(letters_of=mark), table())
+
+
+@pytest.mark.parametrize("name, identifier", [("Pay", 1), ("Pay", 2), ("Other", 1)])
+def test_an_undeleted_table_opens_only_its_own_letters_of_its_present_name(name, identifier):
+    first = table(identifier=identifier).table_id
+    undeletion = Undeletion(1, first, (FormerTable("Pay", first, "", 50),))
+    back = table(name, identifier, 50, undeletion=undeletion).changed(table_id="new")
+
+    assert (refusal(ANN, LETTERS, back) is None) == ((name, identifier) == ("Pay", 1))
+
+
+def test_a_restored_pool_keeps_the_source_of_its_letters():
+    source = guarded_as(table(identifier=12), table())
+    letters = guarded_as(LETTERS.changed(letters_of=None), LETTERS)
+
+    assert refusal(ANN, letters, guarded_as(table(identifier=13), source)) is None
+
+
+def test_of_long_names_that_are_cut_to_the_same_only_the_source_counts():
     one, other = "x" * 250 + "a", "x" * 250 + "b"
 
-    assert refusal(ANN, letters_of(one), table(one), table(other, 2)) is None
-    assert refusal(ANN, letters_of(one), table(one), table(other, 2, policies=DENYING))
+    assert refusal(ANN, letters_of(one), table(one), table(other, 2, policies=DENYING)) is None
+    assert refusal(ANN, letters_of(one), table(one, policies=DENYING), table(other, 2))
+    assert refusal(ANN, letters_of(one), table(other, 2))
+    assert refusal(ANN, letters_of(one), is_remote=True, has_regions=True)
+
+
+def test_an_undeletion_or_a_restore_is_not_judged_by_the_present_table_of_the_name():
+    deletion = Deletion(20, "REQUESTED", "DeleteTable", kept_until=DAY)
+    forgotten = letters_of("Pay", table(identifier=2))
+
+    def is_refused(kind, *kept):
+        deleted = [each.changed(identifier=5, deletion=deletion) for each in kept]
+        lookup = lookup_of(LETTERS, table(), deleted=lambda: deleted)
+        need = lookup.looked_up(Permission("dynamodb:Scan", LETTERS.arn), kind, LETTERS.name)
+        return any(Evaluator(9).refusal(ANN, each, {}) for each in on_sources([need], lookup))
+
+    assert not is_refused(KEPT_TABLE, LETTERS)
+    assert is_refused(KEPT_TABLE, forgotten) and is_refused(KEPT_TABLE)
+    assert is_refused(ARCHIVED_TABLE)
 
 
 def test_the_letters_of_letters_are_guarded_by_the_first_table():
-    second = letters_of(LETTERS.name).changed(identifier=10)
+    second = letters_of(LETTERS.name, LETTERS).changed(identifier=10)
 
     assert refusal(ANN, second, LETTERS, table()) is None
     assert refusal(ANN, second, LETTERS, table(policies=DENYING))
@@ -107,17 +145,19 @@ def test_such_a_table_opens_its_own_streams_and_backups_but_no_earlier_ones(acti
     assert (is_refused(49), is_refused(50)) == (True, False)
 
 
-def test_the_callers_own_policies_guard_those_of_another_region():
+@pytest.mark.parametrize("name", dead_letters.Source.of(table()).table_names)
+def test_the_callers_own_policies_guard_those_of_another_region(name):
+    letters = letters_of("Pay", TableName=name)
     denied = user(ACCOUNT, allow(), deny(resource="arn:aws:dynamodb:*:*:table/Pay"))
 
-    assert refusal(ANN, LETTERS, is_remote=True, has_regions=True) is None
-    assert refusal(denied, LETTERS, is_remote=True, has_regions=True)
+    assert refusal(ANN, letters, is_remote=True, has_regions=True) is None
+    assert refusal(denied, letters, is_remote=True, has_regions=True)
 
 
 def test_a_backup_stays_guarded_when_the_table_of_letters_is_gone():
     need = Permission("dynamodb:RestoreTableFromBackup", f"{LETTERS.arn}/backup/1")
 
-    for tables in ([], [table(policies=DENYING)]):
+    for tables in ([], [table(policies=DENYING)], [table(identifier=2)]):
         besides = on_sources([need], lookup_of(*tables))
         assert any(Evaluator(9).refusal(ANN, each, {}) for each in besides)
 

@@ -383,3 +383,15 @@ def test_a_request_waits_until_the_doubt_has_ended(policies: Any, outcome: str) 
         front.catalog.unconfirmed = frozenset()
 
     assert outcome_of_get(front, None, confirm) == outcome
+
+
+def test_dead_letters_that_only_the_supervisor_knows_are_not_copied_yet() -> None:
+    name = "Gone.dead-letters"
+    front = unconfirmed_front(MUSIC.changed(name=name, arn=MUSIC.arn.replace("Music", name)))
+
+    async def back_up() -> bytes:
+        body = {"TableName": name, "BackupName": "mine"}
+        return await as_pending(front.ask(user(ACCOUNT, allow()), "CreateBackup", body))
+
+    with pytest.raises(ServiceUnavailable):
+        virtual_time.run(back_up())
