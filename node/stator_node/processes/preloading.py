@@ -25,7 +25,8 @@ def must_preload(
     """Return whether the deferred parts are needed from the start. Raises StorageFailed."""
     # Metrics have the families of all parts from the first scrape on.
     shows_metrics = settings.metrics_port is not None or settings.telemetry.metrics is not None
-    is_needed = any(each.must_preload(settings, catalog.tables.values()) for each in features.all)
+    tables = *catalog.tables.values(), *catalog.deleted.values()
+    is_needed = any(each.must_preload(settings, tables) for each in features.all)
     return settings.preload or shows_metrics or is_needed or _has_other_records(store)
 
 

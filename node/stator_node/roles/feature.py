@@ -48,7 +48,10 @@ class Feature:
         return []
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
-        """Return whether one process needs its deferred parts (`deferred.py`) at its start."""
+        """Return whether one process needs its deferred parts (`deferred.py`) at its start.
+
+        `tables` include the deleted ones of which anything is left.
+        """
         return False
 
     def permissions(self) -> Readers:

@@ -7,6 +7,7 @@ import asyncio
 import orjson
 import pytest
 
+from stator_core.model.tables.table import TableTrigger
 from stator_node.cli.commands import parse
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.memory import MemoryItemStore
@@ -14,6 +15,7 @@ from stator_node.pending import as_pending
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
 from stator_node.processes.preloading import OF_EVERY_START, must_preload
+from support.access.kept_tables import STREAMED, kept
 from support.one_node import CALLER, Node, table_body
 
 LOCAL = parse(["local"])
@@ -59,6 +61,17 @@ def test_a_table_with_a_timeline_asks_for_it_though_the_record_of_the_archive_is
         assert must_preload(LOCAL, FEATURES, node.store, node.catalog)
 
     asyncio.run(main())
+
+
+def test_a_table_that_names_a_deleted_trigger_asks_for_it_though_it_is_deleted_too():
+    catalog = Catalog(store := MemoryItemStore())
+    named = STREAMED.changed(triggers=(TableTrigger("uuid", "label", 0),))
+    catalog.save_deleted(kept(STREAMED))
+    assert not must_preload(LOCAL, FEATURES, store, catalog)
+
+    catalog.save_deleted(kept(named))
+
+    assert must_preload(LOCAL, FEATURES, store, catalog)
 
 
 def test_the_deferred_parts_add_no_operation_that_a_router_would_not_know(tmp_path):

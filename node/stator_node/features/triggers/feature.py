@@ -49,7 +49,9 @@ class Triggers(Feature):
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
         targets = targets_of(settings)
-        return bool(targets.functions or targets.kinesis_endpoint)
+        # The cursors of a trigger hold their table's feed, even when both are deleted.
+        has_cursors = any(table.triggers for table in tables)
+        return bool(targets.functions or targets.kinesis_endpoint) or has_cursors
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         def attach() -> None:
