@@ -140,8 +140,8 @@ class TableLifecycle:
         self._answers = Tasks()  # that wait for a table's state
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
         self._collections = Tasks()  # of the kept tables with a period of 0
-        # Called just before a table gives up its name. Raises StorageFailed.
-        self.before_deletion: Callable[[Table], None] = lambda _: None
+        # Each is called just before a table gives up its name. They raise StorageFailed.
+        self.before_deletion: list[Callable[[Table], None]] = []
         # Adapts a change to a global table. Raises DynamoDBError.
         self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
         # Raises DynamoDBError while the cluster cannot hold a vector index.
@@ -285,7 +285,7 @@ class TableLifecycle:
             if (task := self._tasks.pop(source.name, None)) is not None:
                 del self._due[source.name]
                 task.cancel()
-            self.before_deletion(source)
+            self._announce_deletion(source)
         self._catalog.hand_over(with_form_of_ids(copy, None), source)
 
     def why_not_collected(self, kept: Table) -> str | None:
@@ -309,7 +309,7 @@ class TableLifecycle:
         if not isinstance(evidence, PurgeRequested) and (why := self.why_not_collected(present)):
             raise NoEvidence(f"table {present.name} cannot be collected: {why}")
         if named is not None:
-            self.before_deletion(named)
+            self._announce_deletion(named)
         if not isinstance(evidence, NoPeriod):  # The event of its deletion has said all.
             self.deletions.of_table("TablePurged", present, evidence)
         collected = self._catalog.save_deleted(table_purged(present))
@@ -560,10 +560,14 @@ class TableLifecycle:
         if evidence is not None and self.why_not_collected(kept) is None:
             self.purge(table, evidence)
             return
-        self.before_deletion(table)
+        self._announce_deletion(table)
         self._catalog.save_deleted(kept)
         if evidence is not None:
             self._collections.start(self._collect_soon(kept))
+
+    def _announce_deletion(self, table: Table) -> None:
+        for note in self.before_deletion:
+            note(table)
 
     async def _collect_soon(self, kept: Table) -> None:
         for pause in doubling_pauses(COLLECT_SECONDS_MIN, COLLECT_SECONDS_MAX):

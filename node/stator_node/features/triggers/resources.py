@@ -1,4 +1,7 @@
-"""Finds what policies judge of a trigger, which requests name only by its UUID."""
+"""Finds what policies judge of a trigger, which requests name only by its UUID.
+
+If its table is not known, neither are its policies, so only administrators are allowed.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ from collections.abc import Iterator
 
 from stator_core.features.access.authorization import required
 from stator_core.features.access.authorization.lookups import Resource
-from stator_core.features.access.authorization.required import policy_in_force
+from stator_core.features.access.authorization.required import ONLY_ADMINISTRATORS, policy_in_force
 from stator_core.features.triggers import mappings, members
 from stator_core.features.triggers.trigger import Trigger
 from stator_core.model.policies.context import FUNCTION_ARN
@@ -46,16 +49,19 @@ class TriggerResources:
                 yield Resource(
                     table.arn, table.tags, policy_in_force(table, None), owner=table.owner
                 )
-            elif mappings.is_mapping(it):
-                yield Resource(mappings.source_arn(it).partition("/stream/")[0])
             else:
-                yield Resource(table_arn(self._own.region, self._own.account, it.table_name))
+                yield Resource(self._table_arn(it), policy=ONLY_ADMINISTRATORS)
+
+    def _table_arn(self, trigger: Trigger) -> str:
+        if mappings.is_mapping(trigger):
+            return mappings.source_arn(trigger).partition("/stream/")[0]
+        return table_arn(self._own.region, self._own.account, trigger.table_name)
 
     def _stream(self, uuid: str) -> Iterator[Resource]:
         for it in filter(mappings.is_mapping, self._named(uuid)):
             table = self._service.last_table_of(it)
             label = mappings.source_of(it.shown).stream_label
-            policy = None if table is None else policy_in_force(table, label)
+            policy = ONLY_ADMINISTRATORS if table is None else policy_in_force(table, label)
             owner = None if table is None else table.owner
             yield Resource(mappings.source_arn(it), (), policy, owner=owner)
 

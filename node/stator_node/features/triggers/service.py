@@ -108,6 +108,7 @@ class TriggerService:
         self._changes = self._told = 0  # how many there were, and how many all nodes know
         self._making: dict[Source, asyncio.Task[None]] = {}  # their tables of dead letters
         self._not_made: dict[Source, str] = {}  # why not
+        role.life.before_deletion.append(self._before_deletion)
         role.before_undeletion.append(self._before_undeletion)
 
     async def save(self, *triggers: Trigger) -> None:
@@ -176,10 +177,12 @@ class TriggerService:
 
     def last_table_of(self, trigger: Trigger) -> Table | None:
         """Return its table even if that is deleted. Its dead letters outlast the stream too."""
+        if (table := self.table_of(trigger)) is not None:
+            return table
         if (stored := self._records.get(trigger.uuid, {}).get("table")) is not None:
             return from_json(stored)
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
-        return self.table_of(trigger) or next(deleted, None)
+        return next(deleted, None)
 
     async def run(self) -> None:
         try:
@@ -247,7 +250,9 @@ class TriggerService:
         return functions[name] if arn and (name := functions.bound_to(arn)) else None
 
     def _store(self, trigger: Trigger) -> None:
-        record = self._records.get(trigger.uuid, {"counts": {}})
+        record = dict(self._records.get(trigger.uuid, {"counts": {}}))
+        if self.triggers.get(trigger.uuid, trigger).table_id != trigger.table_id:
+            record.pop("table", None)  # It has moved to another.
         self._records.save({trigger.uuid: record | {"trigger": trigger_json(trigger)}})
         self.triggers[trigger.uuid] = trigger
         self.statuses.setdefault(trigger.uuid, Status())
@@ -363,6 +368,11 @@ class TriggerService:
     def _is_past(self, trigger: Trigger) -> bool:
         """Return whether the last records of a trigger's stream are gone."""
         return trigger.ended is not None and self._clock.now() - trigger.ended >= ENDED_SECONDS
+
+    def _before_deletion(self, table: Table) -> None:
+        """Store a table with its triggers, because the catalog may forget it in the next write."""
+        uuids = (uuid for uuid, it in self.triggers.items() if it.table_id == table.table_id)
+        self._records.save({it: self._records[it] | {"table": to_json(table)} for it in uuids})
 
     def _before_undeletion(self, _kept: Table, _new: Table) -> list[str]:
         """Store the deleted table with its triggers now, in case no round has seen it."""

@@ -6,13 +6,16 @@ import pytest
 
 from stator_core.features.access.authorization.copies import on_sources
 from stator_core.features.access.authorization.evaluator import Evaluator
+from stator_core.features.access.authorization.lookups import completed
+from stator_core.features.access.authorization.triggers import READERS
 from stator_core.model.tables.table import ResourcePolicy
 from stator_node.features.deleted_tables.operations import KeptTableOperations
 from support.access.access_policies import allow, deny, document, user
 from support.access.required import lookup_of
+from support.deleted_tables.replacing import replace_table
 from support.triggers.triggering import AWAY, DAY, backlog, in_a_cluster, in_one_process, poisoned
 
-LETTERS = "Music.dead-letters"
+LETTERS, NO_STREAM = "Music.dead-letters", {"StreamEnabled": False}
 
 
 def bob(music):
@@ -34,6 +37,13 @@ def bob_may_scan(music, name):
     catalog = music.role.catalog
     lookup = lookup_of(*catalog.tables.values(), deleted=catalog.deleted.values)
     return is_allowed(music, on_sources([lookup.on_table("Scan", name)], lookup))
+
+
+def bob_may_list(music):
+    account, finders = music.role.life.account, music.role.finders
+    needs = READERS["StatorListDeadLetters"]({"UUID": music.trigger.uuid}, lookup_of())
+    found = {it.lookup: [*finders[it.lookup.kind](it.lookup.name)] for it in needs}
+    return is_allowed(music, completed(needs, found, account))
 
 
 async def delete(music, name):
@@ -145,3 +155,48 @@ async def test_the_letters_in_two_tables_of_one_source_are_sent_again_in_order(m
         sent = await music.ask("StatorRedriveDeadLetters", **page)
 
     assert (music.function.numbers, await listed(music)) == ([1, 2, 3, 4, 5], 0)
+
+
+@pytest.mark.parametrize("is_denied", [True, False])
+def test_a_table_that_is_forgotten_at_its_deletion_still_guards_its_letters(is_denied):
+    async def story(music):
+        if is_denied:
+            deny_bob(music)
+        await music.map(MaximumRetryAttempts=0)
+        await give_up(music, 1)
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=NO_STREAM)
+        await asyncio.sleep(3)
+        music.process.clock.ahead += 2 * DAY
+        await music.until(lambda: not music.process.streams.feeds, 600)
+
+        await delete(music, "Music")
+        await asyncio.sleep(3)
+
+        assert not music.role.catalog.deleted
+        assert (bob_may_list(music), await listed(music)) == (not is_denied, 1)
+
+    in_one_process(story)()
+
+
+@in_one_process
+async def test_the_letters_of_a_trigger_whose_table_is_unknown_are_for_administrators(music):
+    await music.map()
+    assert bob_may_list(music)
+
+    await music.change(table_id="forgotten by an earlier release")
+
+    assert not bob_may_list(music)
+
+
+@in_one_process
+async def test_a_mapping_that_has_moved_is_judged_by_the_table_that_replaced_its_own(music):
+    await music.map()
+    await replace_table(music.process)
+    await asyncio.sleep(3)
+    assert bob_may_list(music)
+
+    deny_bob(music)
+
+    assert not bob_may_list(music)
+    await delete(music, "Music")
+    assert not bob_may_list(music)

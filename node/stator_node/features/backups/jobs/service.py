@@ -120,7 +120,7 @@ class BackupService:
         """Add the operations and the periodic cleanups that need an archive."""
         self._backups = backups = TableBackups(context)
         self._last_backups = LastBackups(context, backups)
-        self._lifecycle.before_deletion = self._last_backups.before_deletion
+        self._lifecycle.before_deletion.append(self._last_backups.before_deletion)
         self._restores = restores = Restores(context, backups)
         self._access = ArchivedAccess(context)
         exports, bulk_puts = Exports(context), BulkPuts(context, sink)
