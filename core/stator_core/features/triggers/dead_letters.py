@@ -34,7 +34,7 @@ PART_CHARACTERS: Final = 90_000  # of up to four bytes each
 SUFFIX: Final = DEAD_LETTERS_SUFFIX
 EXPIRES: Final = "expires"
 KEYS: Final = "trigger", "letter"
-# As `letters_of`: a release up to 0.5.0 may have filled it for several tables of one name. Their
+# As `letters_of`: an earlier release may have filled it for several tables of one name. Their
 # triggers find their letters in it, but it takes no more, and has no source.
 SHARED: Final = "shared"
 NAME_CHARACTERS_MAX: Final = 255

@@ -20,7 +20,7 @@ from stator_node.pending import answer_to
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
 
-KIND: Final = "dead-letters"  # Only the archives of releases up to 0.5.0 have such records.
+KIND: Final = "dead-letters"  # Only the archives of earlier releases have such records.
 
 
 class DeadLetterKeeping:
