@@ -11,7 +11,7 @@ from typing import Final
 from stator_core.clock import milliseconds_of
 from stator_core.engine.system_partition.records import SYSTEM_NAME, TOKENS_NAME
 from stator_core.features.backups.archive.pool_plan import some
-from stator_core.features.quorum_recovery import copies, plan, recovery
+from stator_core.features.quorum_recovery import copies, plan, recovery, succession
 from stator_core.features.quorum_recovery.plan import NamedLoss, Outcome, Plan, TablePlan
 from stator_core.features.quorum_recovery.recovery import Recovery, Scope, Seal
 from stator_core.features.quorum_recovery.sources import Source
@@ -44,6 +44,12 @@ def obstacles(planned: Plan) -> Iterator[str]:
             f"or end it with --cancel {running.plan_id}."
         )
         return
+    if planned.given_up and not planned.accepts_outdated:
+        yield (
+            f"Recovery {planned.given_up[-1]} has replaced the pool of these nodes, and no node of "
+            "its result answers. Start those. If all are lost for good, --accept-outdated copies "
+            "these nodes again, without any write since."
+        )
     for rival in plan.rivals(planned):
         yield (
             f"This pool was recovered twice, as {planned.surveys[0].incarnation} and as {rival}, "
@@ -118,6 +124,11 @@ def _left_out(tables: Sequence[TablePlan]) -> Iterator[str]:
 
 def warnings(planned: Plan, archived: Mapping[str, float] | None) -> Iterator[str]:
     """`archived` has the archive's latest time by TableId, or is None if it cannot be read."""
+    if planned.given_up:
+        yield (
+            f"ALL writes to the result of recovery {planned.given_up[-1]} are given up. Restart "
+            "the supervisors and gateways, or `stator local`, which still wait for its nodes."
+        )
     if planned.scope is Scope.POOL:
         yield (
             "The control store may lack recent changes of users, keys, policies and other "
@@ -180,7 +191,7 @@ def of_plan(planned: Plan, archived: Mapping[str, float] | None) -> Json:
     """Return the answer of StatorDescribeQuorumLoss."""
     nodes = max(1, planned.nodes_needed)
     size = sum(table.size * (1 + len(table.table.global_indexes)) for table in planned.copied)
-    others = [replace(survey, recoveries=()) for survey in planned.others]
+    others = [_with_other_pools(survey, planned) for survey in planned.others]
     needs = {
         "Nodes": nodes if planned.scope is Scope.POOL else 0,
         "Bytes": planned.bytes_needed,
@@ -200,6 +211,13 @@ def of_plan(planned: Plan, archived: Mapping[str, float] | None) -> Json:
         "Obstacles": list(obstacles(planned)),
         "Recoveries": _without_old(statuses([*planned.surveys, *others]).values()),
     }
+
+
+def _with_other_pools(former: Survey, planned: Plan) -> Survey:
+    """Keep of a former pool's recoveries those that the present supervisor does not tell of."""
+    own = recovery.plan_id_of(planned.surveys[0].incarnation)
+    kept = (each for each in former.recoveries if each.scope is Scope.POOL and each.plan_id != own)
+    return replace(former, recoveries=tuple(kept))
 
 
 def _table(planned: TablePlan, plan_id: str, archived: Mapping[str, float]) -> Json:
@@ -283,6 +301,8 @@ def statuses(surveys: Sequence[Survey]) -> dict[str, Json]:
             shown = shown | {"State": State(confirmed.seal)}
         elif confirmed.seal is Seal.ACCEPTED:
             shown = shown | {"State": State.ACCEPTED}
+        elif shown["State"] == State.COPYING and succession.is_outdated(confirmed, surveys):
+            shown = shown | {"Message": succession.OUTDATED}
         elif shown["State"] == State.COPYING and ages.get(plan_id, TOLD_SECONDS) >= TOLD_SECONDS:
             shown = shown | {"Message": NO_SUPERVISOR}
         found[plan_id] = shown

@@ -71,16 +71,22 @@ class Plan:
     losses: Sequence[NamedLoss]
     tables: Sequence[TablePlan]
     recoveries: Sequence[Recovery]
+    accepts_outdated: bool = False
 
     @property
     def plan_id(self) -> str:
         """A digest of what a person is shown, so that a confirmation is for that alone."""
         lost = [(named.name, named.loss.range, _place(named.loss)) for named in self.losses]
         nodes = [node.node_id for node in self.lost_nodes]
-        earlier = [known.plan_id for known in self.recoveries]
+        earlier = [known.plan_id for known in self.recoveries], self.given_up
         tables = [(each.table.identifier, each.outcome, each.gaps) for each in self.tables]
         shown = self.surveys[0].incarnation, nodes, lost, tables, earlier, self.accepts_empty
         return hashlib.sha256(repr(shown).encode()).hexdigest()[: recovery.PLAN_ID_DIGITS]
+
+    @property
+    def given_up(self) -> tuple[str, ...]:
+        """The recoveries that have replaced this pool. The plan goes back to before them."""
+        return tuple(known.plan_id for known in self.recoveries if known.replaces_pool)
 
     @property
     def copied(self) -> list[TablePlan]:
@@ -141,7 +147,7 @@ class Plan:
             bytes_needed=self.bytes_needed,
         )
         if self.scope is Scope.POOL:
-            return whole
+            return replace(whole, given_up=self.given_up)
         return replace(
             whole,
             indexes=tuple(sorted(indexes)),
@@ -149,7 +155,9 @@ class Plan:
         )
 
 
-def plan(all_surveys: Sequence[Survey], *, accepts_empty: bool) -> Plan | None:
+def plan(
+    all_surveys: Sequence[Survey], *, accepts_empty: bool, accepts_outdated: bool = False
+) -> Plan | None:
     """Plan for the latest incarnation that has served. Return None if no node has one."""
     served = [survey for survey in all_surveys if survey.incarnation and not survey.is_provisional]
     if not served:
@@ -179,7 +187,15 @@ def plan(all_surveys: Sequence[Survey], *, accepts_empty: bool) -> Plan | None:
             named_losses += _of_indexes(table, name, losses)
     scope = Scope.POOL if is_whole else Scope.TABLES if named_losses else Scope.NONE
     return Plan(
-        scope, accepts_empty, surveys, others, losses.nodes, named_losses, planned, recoveries
+        scope,
+        accepts_empty,
+        surveys,
+        others,
+        losses.nodes,
+        named_losses,
+        planned,
+        recoveries,
+        accepts_outdated,
     )
 
 
@@ -213,7 +229,7 @@ def table_plan(
 def under_way(planned: Plan) -> Recovery | None:
     """Return the recovery of the whole pool that forbids another.
 
-    One whose result has served, and is lost too, does not: its sources are the last copy again.
+    One whose result is silent does not, if the person gives that up: see `Plan.given_up`.
     """
     answering = {survey.incarnation for survey in planned.others}
     for stored in planned.recoveries:

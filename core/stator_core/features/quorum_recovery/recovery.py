@@ -61,10 +61,16 @@ class Recovery(Record):
     seal: Seal = Seal.SEALED
     successor: str = ""  # the incarnation that is born for it
     first_nodes: tuple[str, ...] = ()  # of that birth
+    given_up: tuple[str, ...] = ()  # earlier recoveries of its sources, whose results are lost
 
     @property
     def has_ended(self) -> bool:
         return self.seal in (Seal.ACCEPTED, Seal.CANCELLED)
+
+    @property
+    def replaces_pool(self) -> bool:
+        """Whether its successor may have served, and so have writes that its sources lack."""
+        return self.scope is Scope.POOL and self.seal in (Seal.FINAL, Seal.ACCEPTED)
 
     def holds(self, state: PartitionState | None) -> bool:
         """Return whether a replica is one of its sources. One without a state has no table."""

@@ -56,6 +56,7 @@ class PluginSettings:
     cancelled: str | None = None
     accepted: str | None = None
     accept_empty: bool = False
+    accept_outdated: bool = False
     table_id: str | None = None
     new_name: str | None = None
     level: str | None = None

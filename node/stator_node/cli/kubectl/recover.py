@@ -46,6 +46,7 @@ class _Asking:
     def ask(self, plan_id: str | None, wish: str | None) -> Json:
         """Raises Refused, NoSuchPool."""
         words = ["--output=json", *["--accept-empty"] * self._settings.accept_empty]
+        words += ["--accept-outdated"] * self._settings.accept_outdated
         if plan_id is not None:
             words += f"--{(wish or 'confirm').lower()}={plan_id}", f"--user={self._user}"
         try:

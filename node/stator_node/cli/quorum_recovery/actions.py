@@ -16,7 +16,7 @@ from stator_node.cli.endpoint import OWN_REGION, Endpoint, Refused, Unanswered
 from stator_node.cli.quorum_recovery.arguments import RecoverSettings
 from stator_node.cli.quorum_recovery.dialogue import converse
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
-from stator_node.features.quorum_recovery.coordinator import Coordinator
+from stator_node.features.quorum_recovery.coordinator import Consent, Coordinator
 from stator_node.features.quorum_recovery.reach import Pool
 from stator_node.processes import cluster_file
 
@@ -40,7 +40,10 @@ def _ask(settings: RecoverSettings, plan_id: str | None, wish: str | None) -> Js
     if settings.folder or settings.seeds:
         return asyncio.run(_coordinate(settings, plan_id, wish))
     endpoint = Endpoint(settings.endpoint_url, {**OWN_REGION, **os.environ})
-    members: Json = {"AcceptEmpty": settings.accept_empty} | ({"Action": wish} if wish else {})
+    members: Json = {
+        "AcceptEmpty": settings.accept_empty,
+        "AcceptOutdated": settings.accept_outdated,
+    } | ({"Action": wish} if wish else {})
     try:
         if plan_id is None:
             return endpoint.call("StatorDescribeQuorumLoss", members)
@@ -56,14 +59,12 @@ async def _coordinate(settings: RecoverSettings, plan_id: str | None, wish: str 
         cluster_id, seeds, tls = content.cluster_id, content.addresses(), content.tls
         if not seeds:
             raise Refused(f"{settings.folder} names no storage nodes: use --seeds and --cluster-id")
-    context, accepts = for_connecting(tls), settings.accept_empty
+    context, consent = for_connecting(tls), Consent(settings.accept_empty, settings.accept_outdated)
     user = settings.user or f"{os.environ.get('USER', os.getuid())}@{socket.gethostname()}"
     try:
         with closing(Coordinator(Pool(cluster_id, lambda: context, lambda: seeds))) as coordinator:
             if plan_id is None:
-                return await coordinator.describe(accepts_empty=accepts)
-            return await coordinator.act(
-                plan_id, wish, user, accepts_empty=accepts, is_audited=False
-            )
+                return await coordinator.describe(consent)
+            return await coordinator.act(plan_id, wish, user, consent, is_audited=False)
     except DynamoDBError as error:
         raise Refused(error.message or error.name()) from None

@@ -24,6 +24,7 @@ class RecoverSettings:
     cancelled: str | None
     accepted: str | None
     accept_empty: bool
+    accept_outdated: bool
     output: str
     endpoint_url: str
     folder: Path | None
@@ -56,6 +57,11 @@ def add_confirmation(parser: argparse.ArgumentParser) -> None:
         "--accept-empty",
         action="store_true",
         help="copy tables of which a part has no surviving replica, without that part's items",
+    )
+    parser.add_argument(
+        "--accept-outdated",
+        action="store_true",
+        help="copy an earlier recovery's sources again, and give up all writes to its lost result",
     )
 
 

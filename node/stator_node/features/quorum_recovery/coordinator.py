@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from stator_core.errors import ResourceInUseException, ServiceUnavailable, ValidationException
 from stator_core.features.quorum_recovery import answers, plan, recovery
@@ -25,6 +25,13 @@ WISH_SECONDS: Final = 20.0
 LOOK_SECONDS: Final = 0.5
 
 
+class Consent(NamedTuple):
+    """The losses that the person has agreed to, by --accept-empty and --accept-outdated."""
+
+    empty: bool
+    outdated: bool
+
+
 class Coordinator:
     """Its operations raise DynamoDBError. The caller closes it."""
 
@@ -38,28 +45,24 @@ class Coordinator:
         """Return the recoveries that each node which answers has stored."""
         return {brief.node_id: brief.recoveries for brief in await self._reach.exchange()}
 
-    async def describe(self, *, accepts_empty: bool) -> Json:
+    async def describe(self, consent: Consent) -> Json:
         """Return the plan, and change nothing."""
-        planned = await self._plan(accepts_empty)
+        planned = await self._plan(consent)
         return await asyncio.to_thread(answers.of_plan, planned, await self._archived(planned))
 
     async def act(
-        self, plan_id: str, wish: str | None, by: str, *, accepts_empty: bool, is_audited: bool
+        self, plan_id: str, wish: str | None, by: str, consent: Consent, *, is_audited: bool
     ) -> Json:
         """Confirm a plan, or carry out a `Wish`. Return the recovery's status."""
         if wish is None:
-            return await self.confirm(
-                plan_id, by, accepts_empty=accepts_empty, is_audited=is_audited
-            )
+            return await self.confirm(plan_id, by, consent, is_audited=is_audited)
         return await (self.cancel if wish == Wish.CANCEL else self.accept)(plan_id)
 
-    async def confirm(
-        self, plan_id: str, by: str, *, accepts_empty: bool, is_audited: bool
-    ) -> Json:
+    async def confirm(self, plan_id: str, by: str, consent: Consent, *, is_audited: bool) -> Json:
         """Begin the plan with this id, if it is still the plan. Return the recovery's status."""
         briefs = await self._reach.exchange()
         if (status := answers.statuses(briefs).get(plan_id)) is None:
-            confirmed = await self._confirmed(plan_id, by, accepts_empty, is_audited)
+            confirmed = await self._confirmed(plan_id, by, consent, is_audited)
             status = answers.status(confirmed, State.COPYING)
             briefs = await self._reach.exchange()
         else:
@@ -73,9 +76,9 @@ class Coordinator:
         return status
 
     async def _confirmed(
-        self, plan_id: str, by: str, accepts_empty: bool, is_audited: bool
+        self, plan_id: str, by: str, consent: Consent, is_audited: bool
     ) -> Recovery:
-        planned = await self._plan(accepts_empty)
+        planned = await self._plan(consent)
         if obstacles := " ".join(answers.obstacles(planned)):
             raise ResourceInUseException(f"Recovery is refused. {obstacles}")
         if plan_id != planned.plan_id:
@@ -136,9 +139,11 @@ class Coordinator:
             "leads, and run the command again."
         )
 
-    async def _plan(self, accepts_empty: bool) -> Plan:
+    async def _plan(self, consent: Consent) -> Plan:
         surveys = await self._reach.all_surveys()
-        planned = await asyncio.to_thread(plan.plan, surveys, accepts_empty=accepts_empty)
+        planned = await asyncio.to_thread(
+            plan.plan, surveys, accepts_empty=consent.empty, accepts_outdated=consent.outdated
+        )
         if planned is None:
             raise ServiceUnavailable(
                 "No storage node that belongs to a pool answers. Start the surviving nodes. If "

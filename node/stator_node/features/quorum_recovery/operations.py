@@ -17,14 +17,15 @@ from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, chec
 from stator_node import periodic
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.incarnation import Incarnation
-from stator_node.features.quorum_recovery.coordinator import Coordinator
+from stator_node.features.quorum_recovery.coordinator import Consent, Coordinator
 from stator_node.features.quorum_recovery.reach import Pool
 from stator_node.interfaces import ApiOperation, Caller, Executor
 from stator_node.pending import Pending, Tasks
 from stator_node.roles.gateway import GatewayRole
 
 SHAPE: Final = Structure(
-    "QuorumRecovery", {"PlanId": STRING, "AcceptEmpty": BOOLEAN, "Action": STRING}
+    "QuorumRecovery",
+    {"PlanId": STRING, "AcceptEmpty": BOOLEAN, "AcceptOutdated": BOOLEAN, "Action": STRING},
 )
 LOOK_SECONDS: Final = 2.0
 AUDITED_SECONDS: Final = 86_400  # A gateway that starts later does not record a recovery again.
@@ -36,7 +37,7 @@ def of_gateway(pool: Pool) -> dict[str, ApiOperation]:
     async def describe(body: dict[str, Any], caller: Caller) -> bytes:
         check(body, SHAPE)
         with closing(Coordinator(pool)) as coordinator:
-            plan = await coordinator.describe(accepts_empty=bool(body.get("AcceptEmpty")))
+            plan = await coordinator.describe(_consent(body))
         shown = [_for_caller(status, caller) for status in plan["Recoveries"]]
         return orjson.dumps(plan | {"Recoveries": shown})
 
@@ -49,11 +50,7 @@ def of_gateway(pool: Pool) -> dict[str, ApiOperation]:
         by = caller.principal.arn if caller.principal else f"access key {caller.access_key}"
         with closing(Coordinator(pool)) as coordinator:
             status = await coordinator.act(
-                body["PlanId"],
-                body.get("Action"),
-                by,
-                accepts_empty=bool(body.get("AcceptEmpty")),
-                is_audited=True,
+                body["PlanId"], body.get("Action"), by, _consent(body), is_audited=True
             )
         return orjson.dumps(_for_caller(status, caller))
 
@@ -61,6 +58,10 @@ def of_gateway(pool: Pool) -> dict[str, ApiOperation]:
         "StatorDescribeQuorumLoss": lambda body, caller: tasks.start(describe(body, caller)),
         "StatorRecoverQuorum": lambda body, caller: tasks.start(recover(body, caller)),
     }
+
+
+def _consent(body: dict[str, Any]) -> Consent:
+    return Consent(bool(body.get("AcceptEmpty")), bool(body.get("AcceptOutdated")))
 
 
 def _for_caller(status: dict[str, Any], caller: Caller) -> dict[str, Any]:

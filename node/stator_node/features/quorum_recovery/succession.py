@@ -79,6 +79,8 @@ class _Succession:
 
     async def _give_birth(self, sealed: Recovery, briefs: list[Survey]) -> str | None:
         """Return what it waits for, or None once the successor is born."""
+        if succession.is_outdated(sealed, briefs):
+            return succession.OUTDATED
         empty = {brief.node_id: brief for brief in briefs if not brief.incarnation}
         if not sealed.successor:
             now = machine.clock().monotonic()

@@ -25,6 +25,8 @@ def shown(*replicas, archived=None, **members):
         (shown(*system_on("ab"), replica("a"), replica("b")), "none needs recovery"),
         (shown(*LONE, running=("b",)), "Node b does not answer here, but node a"),
         (shown(*LONE, recoveries=(SEALED,)), "--cancel plan"),
+        (shown(*LONE, recoveries=(replace(SEALED, seal=Seal.FINAL),)), "--accept-outdated"),
+        (shown(*LONE, recoveries=(replace(SEALED, seal=Seal.ACCEPTED),)), "--accept-outdated"),
         (shown(replica("a"), described=(MUSIC,)), "control store has no surviving replica"),
         (shown(LONE[0], replica("a", hashes=LOW)), "With --accept-empty"),
         (shown(LONE[0], replica("a", condition=Condition.KEYLESS)), "lack their encryption key"),

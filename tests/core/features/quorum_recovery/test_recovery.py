@@ -81,4 +81,5 @@ def test_the_stored_members_are_those_of_version_1():
         "seal": "SEALED",
         "successor": "",
         "first_nodes": [],
+        "given_up": [],
     }

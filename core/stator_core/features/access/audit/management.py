@@ -40,7 +40,7 @@ _OF_KINESIS: Final = "EnableKinesisStreamingConfiguration UpdateKinesisStreaming
 _OF_KMS: Final = "KeyId "
 _OF_STATOR: Final = """
 AcceptLoss Action Cancel DryRun FullSpeed Minutes Owner SourceTableId WindowSeconds
-AcceptEmpty FormatLevel Level PlanId TableId
+AcceptEmpty AcceptOutdated FormatLevel Level PlanId TableId
 """
 _OF_ACCESS: Final = """
 AccessKeyId ActionNames AssumeRolePolicyDocument ClientID ClientIDList Description DurationSeconds

@@ -17,7 +17,7 @@ from typing import Final
 
 from stator_core import records
 from stator_core.errors import DynamoDBError, ServiceUnavailable
-from stator_core.features.quorum_recovery import copies
+from stator_core.features.quorum_recovery import copies, succession
 from stator_core.features.quorum_recovery.recovery import Scope, Seal
 from stator_core.model.evidence.purges import purge_requested
 from stator_core.model.formats.object_format import NotRestorable
@@ -159,6 +159,8 @@ class Recovering:
         surveys = await planning.sealed_surveys(reach, confirmed)
         if name := planning.overtaken(job, self._jobs, surveys):
             raise NotRestorable(RETURNED.format(name))
+        if succession.is_outdated(confirmed, await reach.exchange()):
+            raise NotRestorable(succession.OUTDATED)
         for node_id in confirmed.source_nodes:
             stored = await reach.store(node_id, replace(confirmed, seal=Seal.FINAL))
             if stored.seal is not Seal.FINAL:
