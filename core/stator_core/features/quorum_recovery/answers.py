@@ -11,7 +11,7 @@ from typing import Final
 from stator_core.clock import milliseconds_of
 from stator_core.engine.system_partition.records import SYSTEM_NAME, TOKENS_NAME
 from stator_core.features.backups.archive.pool_plan import some
-from stator_core.features.quorum_recovery import copies, plan, recovery, succession
+from stator_core.features.quorum_recovery import acceptance, copies, plan, recovery, succession
 from stator_core.features.quorum_recovery.plan import NamedLoss, Outcome, Plan, TablePlan
 from stator_core.features.quorum_recovery.recovery import Recovery, Scope, Seal
 from stator_core.features.quorum_recovery.sources import Source
@@ -58,6 +58,8 @@ def obstacles(planned: Plan) -> Iterator[str]:
         )
     if not any(survey.survivors for survey in planned.surveys):
         yield "No node that answers has a replica. Start the older nodes, or repair the network."
+    elif planned.scope is Scope.NONE and (missed := list(_missed_cancellations(planned))):
+        yield from missed
     elif planned.scope is Scope.NONE:
         yield "Every partition can still reach a majority of its replicas, so none needs recovery."
         if rewound := [survey.node_id for survey in planned.surveys if survey.is_rewound]:
@@ -65,6 +67,18 @@ def obstacles(planned: Plan) -> Iterator[str]:
     else:
         yield from _nodes_that_run(planned)
         yield from _of_pool(planned) if planned.scope is Scope.POOL else _of_tables(planned)
+
+
+def _missed_cancellations(planned: Plan) -> Iterator[str]:
+    for known in planned.recoveries:
+        sealed = [
+            survey.node_id
+            for survey in planned.surveys
+            for own in survey.recoveries
+            if own.plan_id == known.plan_id and own.seal is Seal.SEALED
+        ]
+        if sealed and known.seal is Seal.CANCELLED:
+            yield f"The seals on {some(sealed)} still hold. Repeat --cancel {known.plan_id}."
 
 
 def _nodes_that_run(planned: Plan) -> Iterator[str]:
@@ -135,6 +149,8 @@ def warnings(planned: Plan, archived: Mapping[str, float] | None) -> Iterator[st
             "settings. Repeat them afterwards, first of all those that took access away. Running "
             "jobs end, and client tokens are forgotten."
         )
+        if earlier := {stored.plan_id for _, stored in acceptance.final_seals(planned.others)}:
+            yield f"Accepting its result also deletes the sources of {some([*earlier])}."
     if planned.scope is Scope.TABLES or planned.accepts_empty:
         yield from _left_out([each for each in planned.tables if lacks_data(each)])
     left_out = (table for table in planned.tables if table.outcome is Outcome.LEFT_OUT)
@@ -301,6 +317,8 @@ def statuses(surveys: Sequence[Survey]) -> dict[str, Json]:
             shown = shown | {"State": State(confirmed.seal)}
         elif confirmed.seal is Seal.ACCEPTED:
             shown = shown | {"State": State.ACCEPTED}
+        elif acceptance.is_orphan(confirmed, surveys):
+            shown = shown | {"State": State.RECOVERED, "Message": acceptance.ORPHANED}
         elif shown["State"] == State.COPYING and succession.is_outdated(confirmed, surveys):
             shown = shown | {"Message": succession.OUTDATED}
         elif shown["State"] == State.COPYING and ages.get(plan_id, TOLD_SECONDS) >= TOLD_SECONDS:

@@ -80,6 +80,13 @@ class Recovery(Record):
             return True
         return state is not None and state.table.identifier in self.tables
 
+    def cancels_between(self, node_id: str, peer: str) -> bool:
+        """Return whether one of these nodes may take a cancellation from the other.
+
+        A source that has cancelled proves that no result serves. Two other nodes prove nothing.
+        """
+        return node_id in self.source_nodes or peer in self.source_nodes
+
     def in_order(self, node_ids: Iterable[str]) -> list[str]:
         """Return nodes in the order in which all ask them, so that the first one decides."""
         return sorted(node_ids, key=lambda node_id: (node_id not in self.source_nodes, node_id))
@@ -94,7 +101,8 @@ def advanced(stored: Recovery | None, told: Recovery, *, is_decided: bool) -> Re
     """Return what a node stores after it is told of a recovery.
 
     A recovery leaves SEALED once, and gets one successor. Only the supervisor's job knows whether
-    a result serves, so its word `is_decided`, and settles a tie between two nodes.
+    a result serves, so its word `is_decided`, and settles a tie between two nodes. So is the
+    acceptance of an orphan (`acceptance.py`).
     """
     if stored is None:
         return told

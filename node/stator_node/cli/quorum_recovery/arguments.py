@@ -56,7 +56,8 @@ def add_confirmation(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--accept-empty",
         action="store_true",
-        help="copy tables of which a part has no surviving replica, without that part's items",
+        help="copy tables of which a part has no surviving replica, without that part's items; with"
+        " --accept, let earlier sources go that have tables which the pool lacks",
     )
     parser.add_argument(
         "--accept-outdated",

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stator_core.errors import ResourceInUseException, ServiceUnavailable, ValidationException
-from stator_core.features.quorum_recovery import answers, plan, recovery
+from stator_core.features.quorum_recovery import acceptance, answers, plan, recovery
 from stator_core.features.quorum_recovery.answers import State
 from stator_core.features.quorum_recovery.plan import Plan
 from stator_core.features.quorum_recovery.recovery import Recovery, Seal, Wish
@@ -56,7 +56,9 @@ class Coordinator:
         """Confirm a plan, or carry out a `Wish`. Return the recovery's status."""
         if wish is None:
             return await self.confirm(plan_id, by, consent, is_audited=is_audited)
-        return await (self.cancel if wish == Wish.CANCEL else self.accept)(plan_id)
+        if wish == Wish.CANCEL:
+            return await self.cancel(plan_id)
+        return await self.accept(plan_id, consent)
 
     async def confirm(self, plan_id: str, by: str, consent: Consent, *, is_audited: bool) -> Json:
         """Begin the plan with this id, if it is still the plan. Return the recovery's status."""
@@ -108,9 +110,27 @@ class Coordinator:
                 return status | {"State": State.CANCELLED}
         return await self._wish(plan_id, Wish.CANCEL)
 
-    async def accept(self, plan_id: str) -> Json:
-        """Let the sources go, if the result serves."""
-        return await self._wish(plan_id, Wish.ACCEPT)
+    async def accept(self, plan_id: str, consent: Consent) -> Json:
+        """Let the sources go if the result serves, and with them those of earlier recoveries."""
+        briefs = await self._reach.exchange()
+        statuses, held = answers.statuses(briefs), acceptance.orphans_up_to(plan_id, briefs)
+        status, orphans = _status_of(plan_id, statuses), [stored for _, stored in held]
+        if orphans and (
+            why := " ".join(
+                acceptance.obstacles(plan_id, orphans, await self._plan(consent), statuses)
+            )
+        ):
+            raise ResourceInUseException(f"Recovery {plan_id} is not accepted. {why}")
+        if all(stored.plan_id != plan_id for stored in orphans):
+            status = await self._wish(plan_id, Wish.ACCEPT)
+        # At once, because a node's word may be enough for all its pool's nodes to be removed.
+        await asyncio.gather(
+            *(
+                self._reach.store(node_id, replace(stored, seal=Seal.ACCEPTED), is_decided=True)
+                for node_id, stored in held
+            )
+        )
+        return status | {"State": State.ACCEPTED}
 
     async def _wish(self, plan_id: str, wish: Wish) -> Json:
         """Have the supervisor decide."""

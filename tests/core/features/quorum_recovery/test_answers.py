@@ -87,3 +87,12 @@ def test_writes_from_before_an_undeletion_may_be_missing():
 
     assert {each["MissingSince"] for each in answer["Tables"] + answer["Partitions"]} == {100}
     assert "archive reaches further" in str(answer["Warnings"])
+
+
+def test_a_node_that_has_missed_a_cancellation_is_named():
+    told, late = surveys(*system_on("ab"), *map(replica, "ab"), recoveries=(SEALED,))
+    told = replace(told, recoveries=(replace(SEALED, seal=Seal.CANCELLED),))
+
+    (obstacle,) = answers.obstacles(plan([told, late], accepts_empty=False))
+
+    assert "on b" in obstacle and "--cancel plan" in obstacle

@@ -83,3 +83,7 @@ def test_the_stored_members_are_those_of_version_1():
         "first_nodes": [],
         "given_up": [],
     }
+
+
+def test_a_cancellation_passes_only_from_or_to_a_source():
+    assert [WHOLE.cancels_between(*pair) for pair in ("ac", "ca", "ab")] == [True, True, False]

@@ -42,3 +42,26 @@ def test_without_room_it_waits_and_a_cancellation_keeps_lost_nodes_that_returned
     assert losing.keys_of(api.client()) == ["after", "before", "missed"]
     assert api("DescribeTable", **MUSIC)["Table"]["TableId"] == table["TableId"]
     zones.wait_until_whole()
+
+
+@pytest.mark.thorough
+def test_sources_whose_result_is_lost_are_copied_again_on_request_and_then_go(start_zones):
+    zones = start_zones()
+    api, recover = Api(lambda: zones.url), Recover(f"--folder={zones.data}")
+    losing.create_music(api)
+    api("PutItem", Item=item_of("before"), **MUSIC)
+    losing.lose_two_zones(zones)
+    recover.finish()
+    until(zones.is_ready, "the ready line")
+    assert zones.stop() == 0
+    for zone in (SURVIVOR, *LOST):
+        zones.node_folder(zone).rename(zones.folder / zone)
+    zones.start_until(None)
+    assert "--accept-outdated" in recover.ask()["Obstacles"][0]
+
+    plan_id = recover.finish("--accept-outdated")["PlanId"]
+    until(zones.is_ready, "the ready line")
+    recover(f"--accept={plan_id}")
+
+    until(lambda: not losing.places_of(zones), "the end of the sealed directories")
+    assert losing.keys_of(api.client()) == ["before"] and "Traceback" not in zones.written

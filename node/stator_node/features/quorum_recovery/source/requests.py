@@ -3,6 +3,7 @@
     survey     everything that a plan needs
     exchange   {"statuses", "wishes", "serves"}: takes these, and answers a survey without replicas
     store      [recovery, is_decided]: answers the recovery as it is stored
+    seal       a plan's id: answers how far that recovery is here, or null
     page       a page of a source. Its answer is no JSON
     traces     what the replicas show of transactions
     archived   by TableId, how far the archive reaches
@@ -21,7 +22,7 @@ import orjson
 
 from stator_core import records
 from stator_core.features.quorum_recovery import pages, recovery, survey
-from stator_core.features.quorum_recovery.recovery import Recovery
+from stator_core.features.quorum_recovery.recovery import Recovery, Seal
 from stator_core.features.quorum_recovery.sources import Source
 from stator_core.features.quorum_recovery.survey import Survey
 from stator_core.json_types import Json
@@ -62,6 +63,7 @@ class RecoveryRequests:
         node.requests.on_reached.append(self._note_reached)
         node.background.append(when_cancelled(self._tasks.cancel))
         node.run(peers.pass_on, node, self._seals)
+        node.run(peers.learn_cancellations, node, self._seals)
 
     def _note_reached(self, node_ids: list[str]) -> None:
         """Note that a gateway or supervisor reaches these nodes, which this one does not."""
@@ -76,6 +78,7 @@ class RecoveryRequests:
             "survey": self._survey,
             "exchange": self._exchange,
             "store": self._store,
+            "seal": self._seal,
             "page": self._page,
             "traces": self._traces,
             "archived": self._archived,
@@ -140,6 +143,10 @@ class RecoveryRequests:
     async def _store(self, argument: tuple[Json, bool]) -> Json:
         told, is_decided = records.from_json(Recovery, argument[0]), argument[1]
         return records.to_json(await self._seals.store(told, is_decided=is_decided))
+
+    async def _seal(self, plan_id: str) -> Seal | None:
+        stored = self._seals.recoveries.get(plan_id)
+        return None if stored is None else stored.seal
 
     async def _page(self, asked: Json) -> bytes:
         start, end = bytes.fromhex(asked["start"]), bytes.fromhex(asked["end"])

@@ -35,7 +35,7 @@ class RecoverySeals:
         self._host = host
         self._storing = asyncio.Lock()
         self.recoveries: dict[str, Recovery] = {}
-        self.changed = asyncio.Event()
+        self._changed = asyncio.Event()
         if (stored := host.store.get_from("meta", SOURCES_KEY)) is not None:
             members = orjson.loads(log_format.without_checksum(SOURCES_KEY, stored))
             self.recoveries = {each.plan_id: each for each in recoveries_of(members["recoveries"])}
@@ -57,8 +57,12 @@ class RecoverySeals:
             after = recovery.advanced(before, told, is_decided=is_decided)
             if after != before:
                 await self._change(before, after)
-                self.changed.set()
+                self._changed.set()
+                self._changed.clear()
             return after
+
+    async def next_change(self) -> None:
+        await self._changed.wait()
 
     async def note_successor(self, successor: str) -> None:
         """Seal a node that has returned, because another incarnation serves in its pool's place."""

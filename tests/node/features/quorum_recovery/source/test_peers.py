@@ -36,3 +36,19 @@ def test_nodes_that_return_between_the_final_seal_and_the_result_take_no_write(l
         assert await pool.keys() == KEYS
 
     lone_survivor(story, POOL)
+
+
+def test_a_node_that_has_missed_a_cancellation_learns_of_it(lone_survivor):
+    async def story(pool):
+        plan_id = await pool.confirm(zones=())
+        pool.bring_back([late := pool.lost[0]])
+        await asyncio.sleep(3)
+        await pool.ask("StatorRecoverQuorum", PlanId=plan_id)
+        assert all(hosted.stopped for hosted in late.replicas)
+
+        with late.down():
+            await pool.wish(plan_id, "CANCEL")
+
+        await pool.ask("PutItem", "Music", Item=item_of("later"))
+
+    lone_survivor(story, POOL)
