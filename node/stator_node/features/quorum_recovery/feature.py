@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.features.backups.jobs.tasks import Work
     from stator_node.features.quorum_recovery.reach import Pool
+    from stator_node.features.quorum_recovery.succession import NodeIds
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.settings import ServerSettings
@@ -32,6 +33,7 @@ class QuorumRecovery(Feature):
     def __init__(self) -> None:
         # Where storage nodes of any incarnation listen, beyond those that the process knows.
         self.addresses: Callable[[], Iterable[tuple[str, int]]] = tuple
+        self.nodes_aside: NodeIds = tuple  # whose directories an acceptance deletes
         self.statuses: Callable[[], list[Json]] = list  # of the present control role
 
     def prepare(self, settings: ServerSettings) -> None:
@@ -65,7 +67,7 @@ class QuorumRecovery(Feature):
     async def supervise(self, view: ClusterView, settings: ServerSettings) -> None:
         from stator_node.features.quorum_recovery import succession
 
-        await succession.run(view, self._pool(view))
+        await succession.run(view, self._pool(view), self.nodes_aside)
 
     def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
         from stator_node.features.quorum_recovery import operations

@@ -7,6 +7,7 @@ node stores the birth before it is given, so two supervisors give the same.
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable, Collection
 from contextlib import closing
 from dataclasses import replace
 from typing import Final
@@ -29,14 +30,16 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS: Final = 1.0
 
+NodeIds = Callable[[], Collection[str | None]]
 
-async def run(view: ClusterView, pool: Pool) -> None:
-    """Run until cancelled."""
+
+async def run(view: ClusterView, pool: Pool, nodes_aside: NodeIds) -> None:
+    """Run until cancelled. No successor is born on `nodes_aside`, which go with the sources."""
     while True:
         await periodic.tick(LOOK_SECONDS)
         if _may_be_sealed(view):
             with closing(Reach(pool)) as reach:
-                giving = _Succession(reach)
+                giving = _Succession(reach, nodes_aside)
                 while _may_be_sealed(view):
                     await giving.round()
                     await periodic.tick(LOOK_SECONDS)
@@ -56,8 +59,9 @@ def _may_be_sealed(view: ClusterView) -> bool:
 
 
 class _Succession:
-    def __init__(self, reach: Reach) -> None:
+    def __init__(self, reach: Reach, nodes_aside: NodeIds) -> None:
         self._reach = reach
+        self._nodes_aside = nodes_aside
         self._empty: tuple[list[str], float] = [], 0.0  # their ids, and since when
         self._said = ""
 
@@ -81,7 +85,8 @@ class _Succession:
         """Return what it waits for, or None once the successor is born."""
         if succession.is_outdated(sealed, briefs):
             return succession.OUTDATED
-        empty = {brief.node_id: brief for brief in briefs if not brief.incarnation}
+        aside = self._nodes_aside()
+        empty = {it.node_id: it for it in briefs if not it.incarnation and it.node_id not in aside}
         if not sealed.successor:
             now = machine.clock().monotonic()
             if self._empty[0] != list(empty):

@@ -85,7 +85,9 @@ class SealedNodes:
             place: self._processes_in(place, options)
             for place in directories.in_state(settings.folder, SEALED)
         }
-        features.all[0].find(QuorumRecovery).addresses = listed.addresses
+        feature = features.all[0].find(QuorumRecovery)
+        feature.addresses = listed.addresses
+        feature.nodes_aside = lambda: set(map(damaged_files.node_id_in, folders(settings)))
 
     def _processes_in(self, place: Path, options: Sequence[str]) -> NodeProcesses:
         try:
@@ -166,7 +168,7 @@ class SealedNodes:
         own = self._heard(folder, folders_of(folder, self._settings.zones).values(), surveys)
         if (plan_id := plan_that_seals(own)) is None:
             return False
-        # An empty node must not run there, or the new pool could be born on it.
+        # An empty node need not run there. One that is still starting does: see `nodes_aside`.
         empty = {survey.node_id for survey in own if not survey.incarnation}
         nodes = {zone: node for zone, node in self._listed.nodes.items() if node.name not in empty}
         directories.begin(folder, plan_id, replace(self._listed, nodes=nodes))

@@ -1,9 +1,12 @@
 """A sealed pool's successor is born on the empty nodes that there are."""
 
+import asyncio
+
 import pytest
 
 from simulation.product.stories import INDEXED, KEYS
 from simulation.quorum_recovery.losing import POOL
+from stator_node.features.quorum_recovery.feature import QuorumRecovery
 
 pytestmark = pytest.mark.long
 
@@ -43,4 +46,25 @@ def test_the_survivor_needs_no_room(lone_survivor):
 
         assert await pool.keys() == KEYS
 
+    lone_survivor(story, POOL)
+
+
+def test_an_empty_node_that_goes_with_the_sources_gets_no_birth(lone_survivor, monkeypatch):
+    aside, usual = set(), QuorumRecovery.prepare
+
+    def prepare(feature, settings):
+        usual(feature, settings)
+        feature.nodes_aside = lambda: aside
+
+    async def story(pool):
+        plan_id = await pool.confirm(zones=["z1"])
+        await pool.until_state(plan_id, "COPYING", "it has 1 of 3")
+        aside.add(pool.region.processes("node")[-1].engine.host.node_id)
+        await asyncio.sleep(3)
+
+        status = await pool.ask("StatorRecoverQuorum", PlanId=plan_id)
+
+        assert "it needs new nodes" in status["Message"]
+
+    monkeypatch.setattr(QuorumRecovery, "prepare", prepare)
     lone_survivor(story, POOL)
