@@ -65,7 +65,7 @@ def take_two_folders_away(zones):
 
 def put_back(zones, *lost):
     for zone in lost:
-        shutil.rmtree(zones.node_folder(zone))
+        shutil.rmtree(zones.node_folder(zone), ignore_errors=True)  # Its node may not have run.
         (zones.folder / zone).rename(zones.node_folder(zone))
 
 
