@@ -144,6 +144,8 @@ class TableLifecycle:
         self.before_deletion: list[Callable[[Table], None]] = []
         # Adapts a change to a global table. Raises DynamoDBError.
         self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
+        # Adds to a new table what no request can say, such as whose dead letters it is for.
+        self.mark_new: Callable[[Table, Caller], Table] = lambda table, _: table
         # Raises DynamoDBError while the cluster cannot hold a vector index.
         self.check_vectors: Callable[[], None] = lambda: None
         # Raises DynamoDBError if there is no room for this new table, or for another index of it.
@@ -405,7 +407,8 @@ class TableLifecycle:
             identifiers, str(machine.new_uuid()), self._clock.now(), caller.region, self.account
         )
         self.check_creation(table, caller)
-        table = self.keys.selected(table.changed(owner=self.owner_of_new(table.name)))
+        table = self.mark_new(table.changed(owner=self.owner_of_new(table.name)), caller)
+        table = self.keys.selected(table)
         return Change(None, table, orjson.dumps(request.answer(table)))
 
     def _update(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:

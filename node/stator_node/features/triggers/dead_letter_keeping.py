@@ -16,6 +16,7 @@ from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.dead_letters import SHARED, Source
 from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table, TimeToLive
+from stator_node.interfaces import Caller
 from stator_node.pending import answer_to
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
@@ -29,6 +30,8 @@ class DeadLetterKeeping:
     def __init__(self, role: ControlRole) -> None:
         self._catalog = role.catalog
         self._role = role
+        self._asked: dict[str, tuple[Source, Table | None]] = {}  # by a CreateTable under way
+        role.life.mark_new = self._marked
         role.archived[KIND] = ArchivedRecords(dict, self._adopt, lambda _: {}, adopts_tables=True)
 
     def readable(self, source: Source) -> list[str]:
@@ -65,25 +68,35 @@ class DeadLetterKeeping:
         """Take one step towards a `ready` table. Raises DynamoDBError or StorageFailed."""
         own = self._own(source)
         if not own:
-            self._create(source, last)
+            await self._create(source, last)
         elif own[0].is_served and _is_anothers(own[0], last):
             self._role.life.save(own[0].changed(owner=POOL))
 
-    def _create(self, source: Source, last: Table | None) -> None:
+    async def _create(self, source: Source, last: Table | None) -> None:
+        """It is asked for as by a client, so that it gets an object in Kubernetes."""
         life, caller, names = self._role.life, self._role.caller, source.table_names
         name = next((each for each in names if each not in self._catalog.tables), names[-1])
         body = dead_letters.definition(source.name) | {"TableName": name}
         # A key that was named before encryption was on is not the table's, and may not exist.
         if last and last.sse and last.key_name != "" and life.keys.encrypts:
             body["SSESpecification"] = last.sse
-        table = life.new_table(body, caller)
-        table = table.changed(
+        if name in self._asked:  # for a namesake
+            return
+        self._asked[name] = source, last
+        try:
+            await answer_to(self._role.operations["CreateTable"](body, caller))
+        finally:
+            del self._asked[name]
+
+    def _marked(self, table: Table, caller: Caller) -> Table:
+        if table.name not in self._asked or caller is not self._role.caller:
+            return table
+        source, last = self._asked[table.name]
+        return table.changed(
             letters_of=source.lineage_id,
             time_to_live=TimeToLive(dead_letters.EXPIRES, "ENABLED", table.created),
             owner=table.owner if last is None or last.owner is None else last.owner,
         )
-        life.check_new(table, caller)
-        life.save(table)
 
     def _adopt(self, archived: ByName) -> None:
         """Mark the tables that the pool's restore has just begun. Raises StorageFailed."""
