@@ -30,7 +30,7 @@ def test_a_recovery_keeps_every_promise(case):
 def test_a_recovery_is_repeated_after_its_new_pool_was_born_and_thrown_away(monkeypatch):
     monkeypatch.setattr(quorum, "CANCEL_SHARE", 1)
     monkeypatch.setattr(quorum, "CANCEL_SECONDS", (10,))
-    outcome = simulate(Plan(1, (3,), ("index", "invariants"), {}, (Step("lose_two_copies", 1, 2),)))
+    outcome = simulate(Plan(1, (3,), ("index", "invariants"), {}, (Step("lose_two_copies", 2, 2),)))
 
     assert outcome.failure == ""
     assert outcome.counts["recovery of POOL CANCELLED"] and outcome.counts["recovered table judged"]
