@@ -16,10 +16,13 @@ from stator_node.features.operator_api.tables import OperatorTables
 from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.object import FINALIZER
+from support.access.access_policies import allow, document
+from support.small_cluster import CALLER
 from table_specs import define, index, plain
 
 TAGS = [{"key": "team", "value": "records"}]
 WRITES_MAX = 14
+PUBLIC = document(allow("dynamodb:GetItem", Principal="*"))
 
 
 def events(kept: Kept) -> list[tuple[str, str]]:
@@ -45,6 +48,43 @@ def test_an_object_becomes_a_table_that_is_active_and_its_changes_become_the_tab
         assert (table.tags, table.deletion_protection) == ((("team", "records"),), True)
         (shown,) = kept.object()["status"]["globalSecondaryIndexes"]
         assert shown == {"indexName": "ByGenre", "indexStatus": "ACTIVE"}
+
+    play(scene)
+
+
+@pytest.mark.parametrize("exists", [False, True])
+def test_a_public_policy_is_refused_with_what_to_change(exists: bool) -> None:
+    async def scene(kept: Kept) -> None:
+        if exists:
+            kept.put_table()
+            await kept.until_rest()
+        kept.put_table(resourcePolicy=PUBLIC)
+        await kept.until(lambda: kept.condition("Progressing")[1] == "StepRefused")
+        tables, message = kept.cluster.catalog.tables, kept.condition("Progressing")[2]
+        assert [each.policies for each in tables.values()] == ([()] if exists else [])
+        assert "unbounded access" in message and "spec.resourcePolicy" in message
+        assert ("Warning", "StepRefused") in events(kept)
+
+        ours = {"StringEquals": {"aws:PrincipalAccount": CALLER.account}}
+        kept.put_table(resourcePolicy=document(allow(Principal="*", Condition=ours)))
+        await kept.until_rest()
+        assert "aws:PrincipalAccount" in tables["Music"].policy_text(None)
+
+    play(scene)
+
+
+def test_a_public_policy_that_the_table_has_already_stops_no_edit() -> None:
+    async def scene(kept: Kept) -> None:
+        kept.put_table()
+        await kept.until_rest()
+        tables = kept.cluster.catalog.tables
+        stored = {"ResourceArn": tables["Music"].arn, "Policy": PUBLIC}
+        kept.cluster.tables.carry_out("PutResourcePolicy", stored, CALLER)
+
+        kept.put_table(resourcePolicy=PUBLIC, tags=TAGS)
+        await kept.until_rest()
+        assert tables["Music"].tags and tables["Music"].policies
+        assert kept.condition("Progressing")[1] == "AsWanted"
 
     play(scene)
 

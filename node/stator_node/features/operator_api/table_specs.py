@@ -28,6 +28,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.features.access.authorization.evaluator import check_not_public
 from stator_core.features.backups.requests import recovery
 from stator_core.features.global_tables.membership.deletion import why_kept
 from stator_core.features.operator_api.specs import desired_table, edits, losses, parts, table_steps
@@ -44,6 +45,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.access.authorization.definitions import POLICY_MEMBERS
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.holders import Holders
@@ -66,6 +68,10 @@ REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may 
 OBJECTS_APPLY = (
     "If it had a manifest, apply that again. A Table, Trigger or GlobalTable object of this table "
     "name switches on what its spec asks for."
+)
+NARROW_IT = (
+    'In spec.resourcePolicy, name users or roles instead of the Principal "*", or give its Allow a '
+    "Condition such as aws:PrincipalAccount"
 )
 
 
@@ -372,6 +378,7 @@ class TableSpecs:
         """Take a step. `answer` is set if an earlier look has begun the step already."""
         try:
             if answer is None:
+                _check_policy(step)
                 logger.info("table %s: %s, as its object wants it", name, step.operation)
                 answer = as_pending(self._operations[step.operation](step.body, self._caller))
                 self._share(name, step.part)
@@ -508,6 +515,15 @@ def _parsed(body: Members) -> DesiredTable:
     except DynamoDBError as error:
         message = error.message or error.name()
         raise Refused(HTTPStatus.UNPROCESSABLE_ENTITY, "InvalidTable", message) from error
+
+
+def _check_policy(step: Step) -> None:
+    """Refuse a public policy, as a gateway does. One that the table has already causes no step."""
+    if document := step.body.get(POLICY_MEMBERS.get(step.operation, "")):
+        try:
+            check_not_public(document, None)
+        except ValidationException as error:
+            raise ValidationException(f"{error.message}. {NARROW_IT}") from None
 
 
 def _has_protected(spec: TableSpec) -> bool:
