@@ -9,5 +9,7 @@ of the sealed pods, which are the *sources*.
     two generations -(the supervisor says ACCEPTED: the earlier one is deleted)-> one generation
     two generations -(the seals are lifted: the later is deleted, then the annotations)-> one
 
+The sources of a still earlier recovery go only when one of them says that it is accepted too.
+
 Invariant: the annotations go last, so an operator that is killed finds the same evidence again.
 """

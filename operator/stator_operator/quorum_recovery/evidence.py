@@ -11,7 +11,7 @@ from typing import ClassVar
 
 from stator_operator.pools.evidence import VolumeEvidence
 from stator_operator.pools.observation import ObservedClaim
-from stator_operator.quorum_recovery.observation import ObservedRecovery
+from stator_operator.quorum_recovery.observation import ObservedRecovery, plan_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,13 +27,37 @@ def is_accepted(recovery: ObservedRecovery) -> bool:
     return recovery.result_serves and recovery.state_of(recovery.plan_id) == "ACCEPTED"
 
 
+def accepted_generations(recovery: ObservedRecovery) -> dict[int, str]:
+    """Return the earlier generations that may go, each with the plan that it was read for.
+
+    Only its sources can say that an earlier recovery is accepted. The command looks for their
+    tables in the pool before it tells them, and cannot do so while they are silent.
+    """
+    present = recovery.present
+    serves = bool(present.incarnation) and present.nodes is not None
+    if not (is_accepted(recovery) if recovery.sources else serves):
+        return {}
+    accepted = {recovery.plan_id, *(it.seal for it in recovery.words.values() if it.is_accepted)}
+    return {
+        number: min(plans)
+        for number in recovery.others
+        if (plans := set(map(plan_of, recovery.claims_of([number]))) - {""}) and plans <= accepted
+    }
+
+
 def result_accepted(recovery: ObservedRecovery) -> list[ResultAccepted] | None:
-    """Return the evidence for the claims of all earlier generations, the sources' last."""
-    claims, sources = recovery.present.earlier_claims, recovery.sources
-    if not is_accepted(recovery) or not _hold_nothing(claims, recovery):
+    """Return the evidence for the claims of those generations. The ones that prove it are last."""
+    plans = accepted_generations(recovery)
+    if not plans or not _hold_nothing(recovery.claims_of(plans), recovery):
         return None
-    ordered = sorted(claims, key=lambda claim: claim in sources)
-    return [ResultAccepted(claim.name, claim.uid, recovery.plan_id) for claim in ordered]
+    return [
+        ResultAccepted(claim.name, claim.uid, plan_id)
+        for number, plan_id in plans.items()
+        for claim in sorted(
+            recovery.claims_of([number]),
+            key=lambda claim: (bool(claim.successor), recovery.word_of(claim).is_accepted),
+        )
+    ]
 
 
 @dataclass(frozen=True, slots=True)

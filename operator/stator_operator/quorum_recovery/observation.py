@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from stator_core.features.quorum_recovery.recovery import REMOVABLE
 from stator_core.json_types import Members
 from stator_core.problems import Cause
 from stator_operator.pools.generations import leading_number
@@ -22,13 +24,15 @@ class PodWord:
     incarnation: str = ""
     is_provisional: bool = False
     seal: str = ""
+    is_accepted: bool = False  # that plan
 
     @classmethod
     def from_json(cls, told: Members) -> PodWord:
         sealed = Cause.VOLUME_SEALED.value
         details = [problem["detail"] for problem in told["problems"] if problem["cause"] == sealed]
         found = _SEALED_FOR.match(details[0]) if details else None
-        return cls(told["incarnation"], told["is_provisional"], "" if found is None else found[1])
+        seal, is_accepted = (found[1], details[0].endswith(REMOVABLE)) if found else ("", False)
+        return cls(told["incarnation"], told["is_provisional"], seal, is_accepted)
 
     @property
     def may_have_served(self) -> bool:
@@ -78,7 +82,7 @@ class ObservedRecovery:
     @property
     def plan_id(self) -> str:
         """The plan for which the sources were sealed, or nothing if there is no source."""
-        return min((claim.successor.partition(" ")[2] for claim in self.sources), default="")
+        return min(map(plan_of, self.sources), default="")
 
     @property
     def other_pods(self) -> list[ObservedPod]:
@@ -88,6 +92,11 @@ class ObservedRecovery:
     def result_serves(self) -> bool:
         """Whether the pool that serves is the copy of the sources. Only that lists their plan."""
         return bool(self.present.incarnation) and self.state_of(self.plan_id) is not None
+
+    def claims_of(self, generations: Iterable[int]) -> tuple[ObservedClaim, ...]:
+        """Return the claims of these other generations that are not being deleted."""
+        claims = (claim for number in generations for claim in self.others[number].claims)
+        return tuple(claim for claim in claims if not claim.is_ending)
 
     def state_of(self, plan_id: str) -> str | None:
         return next((status.state for status in self.statuses if status.plan_id == plan_id), None)
@@ -110,6 +119,11 @@ class ObservedRecovery:
         known += [claim.birth for claim in present.claims if " " not in claim.birth]
         known += [word.incarnation for word in self.words.values() if word.may_have_served]
         return max(known) > incarnation
+
+
+def plan_of(claim: ObservedClaim) -> str:
+    """Return the plan whose source a claim is, or nothing."""
+    return claim.successor.partition(" ")[2]
 
 
 def successor_text(generation: int, plan_id: str) -> str:

@@ -43,7 +43,7 @@ async def recovery_handover(
     listed = found.facts["recoveries"] if found.facts and present.nodes is not None else ()
     statuses = tuple(map(RecoveryStatus.from_json, listed))
     recovery = ObservedRecovery(pool, present, others, {}, statuses, _cut_off(pool, found))
-    if recovery.sources or any(problem.cause in MAY_BE_SEALED for problem in present.problems):
+    if present.earlier_claims or any(each.cause in MAY_BE_SEALED for each in present.problems):
         recovery = replace(recovery, words=await _words(observer, found, recovery))
     return plan_handover(recovery, found.children)
 

@@ -23,8 +23,8 @@ from stator_operator.pools.planning.actions import (
 from stator_operator.pools.planning.sets import is_foreign
 from stator_operator.pools.upgrade_queue import Present, with_present_template
 from stator_operator.quorum_recovery.evidence import (
+    accepted_generations,
     copy_cancelled,
-    is_accepted,
     is_cancelled,
     result_accepted,
 )
@@ -44,8 +44,8 @@ def plan_handover(recovery: ObservedRecovery, children: Present) -> Handover:
         return undoing
     if (beginning := _beginning(recovery)) is not None:
         return beginning
-    if is_accepted(recovery):
-        return _acceptance(recovery, children)
+    if plans := accepted_generations(recovery):
+        return _acceptance(recovery, plans, children)
     actions = [*_mark_further_sources(recovery), *_keep_earlier_sets(recovery, children)]
     actions += _release_stranded(recovery)
     if recovery.result_serves:
@@ -80,15 +80,16 @@ def _mark_further_sources(recovery: ObservedRecovery) -> Iterator[Action]:
             yield _mark(claim, text)
 
 
-def _acceptance(recovery: ObservedRecovery, children: Present) -> Handover:
-    head = f"recovery {recovery.plan_id} is accepted, and the earlier claims are deleted"
+def _acceptance(recovery: ObservedRecovery, plans: dict[int, str], children: Present) -> Handover:
+    head = f"recovery {plans[max(plans)]} is accepted, and the earlier claims are deleted"
     if (evidence := result_accepted(recovery)) is None:
-        claims = recovery.present.earlier_claims
+        claims = recovery.claims_of(plans)
         actions = *_keep_earlier_sets(recovery, children), *_vacate(claims, recovery)
         return Handover(actions, _said("RecoveryAccepted", head + _when_vacated(claims, recovery)))
     sets = [
         deletion
         for number, generation in recovery.others.items()
+        if number in plans
         for deletion in _delete_sets(replace(recovery.pool, storage_generation=number), generation)
     ]
     return Handover((*sets, *map(DeleteClaim, evidence)), _said("RecoveryAccepted", head))

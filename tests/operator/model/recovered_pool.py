@@ -12,6 +12,7 @@ from fake_api import FakeApi, refusal
 from fake_cluster import NOON, Operators, pool_body, settle
 from model.objects import delete, key_of
 from stator_core.engine.system_partition.birth import new_incarnation, successor_of
+from stator_core.features.quorum_recovery.recovery import REMOVABLE
 from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.kubernetes.kinds import is_ending
@@ -34,6 +35,7 @@ class Volume:
     replicas: int = 0
     is_rewound: bool = False
     is_draining: bool = False
+    is_accepted: bool = False
 
 
 def name_of(body):
@@ -73,6 +75,7 @@ class RecoveredPool:
         self.writes, self.killed_at, self.downtime = 0, None, 0
         self._absence = self._waited = 0
         self._copied_plans = {}  # by the incarnation that was born for each
+        self._replaced_by = {}  # the plan, by the incarnation of its sources
         self._has_led = {}  # `followed`, when a supervisor last led
         self.operators = Operators(self.server, self)
         self.operators.begin()
@@ -98,6 +101,7 @@ class RecoveredPool:
 
     def confirm(self, plan_id):
         self.plan_id, self.states[plan_id] = plan_id, "COPYING"
+        self._replaced_by[self.served] = plan_id
         for volume in self._running().values():
             if volume.incarnation == self.served:
                 volume.seal = plan_id
@@ -110,9 +114,17 @@ class RecoveredPool:
             if volume.seal == self.plan_id:
                 volume.seal = ""
 
-    def accept(self):
+    def accept(self, *, tells_nodes=True):
         assert self.states[self.plan_id] == "RECOVERED"
         self.states[self.plan_id] = "ACCEPTED"
+        if tells_nodes:
+            self.tell_nodes()
+
+    def tell_nodes(self):
+        """Accept the recoveries whose sources answer, which the command has compared."""
+        for volume in self._running().values():
+            if volume.seal:
+                volume.is_accepted, self.states[volume.seal] = True, "ACCEPTED"
 
     def change(self, **spec):
         self.server.put(self.body | {"spec": self.body["spec"] | spec})
@@ -185,6 +197,8 @@ class RecoveredPool:
             assert not volume.replicas, f"{name} has replicas of the pool"
         elif volume.incarnation < self.served:
             assert state == "ACCEPTED", f"{name} goes before the result is accepted"
+            own = self.states[self._replaced_by[volume.incarnation]]
+            assert own == "ACCEPTED", f"{name} goes though nobody has looked at its pool's tables"
         else:
             is_cancelled = state == "CANCELLED" or volume.incarnation != self.provisional
             assert is_cancelled, f"{name} has a part of the copy"
@@ -249,7 +263,8 @@ class RecoveredPool:
     def _problems(self, volume):
         problems = [{"cause": "VolumeRewound", "detail": "it is old"}] * volume.is_rewound
         if volume.seal:
-            problems.append({"cause": "VolumeSealed", "detail": f"recovery {volume.seal} reads it"})
+            detail = f"recovery {volume.seal} reads it. {REMOVABLE * volume.is_accepted}"
+            problems.append({"cause": "VolumeSealed", "detail": detail})
         return problems
 
     def _leading(self):

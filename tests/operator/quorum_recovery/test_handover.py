@@ -154,20 +154,55 @@ def test_if_the_lost_pods_return_first_the_new_ones_are_drained_before_a_cancell
     play(story)
 
 
+async def recover_twice(pool):
+    pool.rewind()
+    pool.confirm("a1")
+    await pool.until(awaits_acceptance(pool))
+    pool.lose(*LOST)
+    pool.confirm("b2")
+    await pool.until(lambda: "--accept b2" in pool.condition("Recovering")["message"])
+    assert set(pool.uids(CLAIM)) == claims_of(0) | claims_of(1) | claims_of(2)
+
+
 def test_a_second_recovery_keeps_both_earlier_generations_until_it_is_accepted():
     async def story(pool):
-        pool.rewind()
-        pool.confirm("a1")
-        await pool.until(awaits_acceptance(pool))
-        pool.lose(*LOST)
-        pool.confirm("b2")
-        await pool.until(lambda: "--accept b2" in pool.condition("Recovering")["message"])
-        assert set(pool.uids(CLAIM)) == claims_of(0) | claims_of(1) | claims_of(2)
+        await recover_twice(pool)
 
         pool.accept()
         await pool.until(has_only(pool, claims_of(2)))
 
     play(story)
+
+
+def test_the_sources_of_an_earlier_recovery_stay_until_one_says_that_it_is_accepted():
+    async def story(pool):
+        await recover_twice(pool)
+
+        pool.accept(tells_nodes=False)
+        await pool.until(lambda: set(pool.uids(CLAIM)) == claims_of(0) | claims_of(2))
+        await pool.run(1)
+        assert pool.reason() == "EarlierClaimsKept"
+        assert {f"data-{name}" for name in pool.uids("Pod")} == claims_of(0) | claims_of(2)
+
+        pool.tell_nodes()
+        await pool.until(has_only(pool, claims_of(2)))
+
+    play(story)
+
+
+@pytest.mark.long
+def test_the_operator_may_be_killed_while_it_deletes_two_generations():
+    async def killed(pool, number):
+        await recover_twice(pool)
+        pool.killed_at = pool.writes + number
+        pool.accept()
+        await pool.until(has_only(pool, claims_of(2)))
+        return pool.killed_at is None
+
+    number = 1
+    while play(lambda pool, number=number: killed(pool, number)):
+        number += 1
+    assert number > 12
 
 
 def test_a_suspension_ends_the_earlier_pods_too_and_they_come_back_with_their_template():

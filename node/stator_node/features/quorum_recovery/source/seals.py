@@ -103,6 +103,6 @@ class RecoverySeals:
             return
         last = whole[-1]
         is_accepted = last.seal is Seal.ACCEPTED
-        then = "It can be removed." if is_accepted else "Keep it until the result is accepted."
+        then = recovery.REMOVABLE if is_accepted else "Keep it until the result is accepted."
         detail = f"recovery {last.plan_id} has sealed this volume, so it serves nothing. {then}"
         self._host.problems.set(Cause.VOLUME_SEALED, detail)
