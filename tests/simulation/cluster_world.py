@@ -293,7 +293,7 @@ class ClusterWorld:
             asyncio.get_running_loop().call_later(0.5, self._give_up, supervisor, lost)
 
     async def _activate(self, catalog: Catalog, supervisor: Supervisor) -> None:
-        """What `tables/lifecycle.py` does with a table that is ready."""
+        """What `tables/states.py` does with a table that is ready."""
         for table in self.tables:
             if catalog.tables[table.name].status != "CREATING":
                 continue

@@ -293,7 +293,7 @@ FIXES = {
         ("few steps", "one process", "no regions", "recovery", ">delete_table", *NO_PERIOD),
         [
             (
-                "tables/lifecycle.py",
+                "tables/states.py",
                 "awaited_partitions(kept) or last_backup",
                 "awaited_partitions(kept)",
             )

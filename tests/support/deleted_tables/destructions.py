@@ -18,7 +18,7 @@ GUARDED = {
         r"status=.*('DELETING'|DELETED).*|(\w*\.)?table_(deleting|dropped|deleted|purged)",
         (
             "evidence/tables table_dropped",
-            "tables/lifecycle drop purge",
+            "tables/states drop purge",
         ),
         (
             # These only propose it. `TableLifecycle.save` refuses what they return.
@@ -27,7 +27,7 @@ GUARDED = {
             # A copy stands for a table that was deleted, and a source is kept without an end.
             "quorum_recovery/copies kept_copy replaced",
             # These go on with a deletion that the catalog or a partition has on record.
-            *("model/tables/deleted", "tables/lifecycle _delete"),
+            *("model/tables/deleted", "tables/states _delete"),
             *("migrations/deleted_feeds changes", "migrations/half_deleted"),
             "cluster_client/catalog_copy as_deleted",  # for a view, which stores nothing
         ),
@@ -35,11 +35,11 @@ GUARDED = {
     "table's record": Guarded(
         r"\w*\.(save|remove)_deleted|\w*work\.(purge|remove_index)",
         (
-            "tables/lifecycle purge",
+            "tables/states purge",
             "supervisor/deleted_tables _destroy_partitions",
         ),
         (
-            *("tables/lifecycle _step _delete resume", "table_work purge"),
+            *("tables/states _step _delete resume", "table_work purge"),
             *("local/streams _trim", "timeline_maintenance save"),
             "job/living_tables refill",  # gives a kept table new indexes
         ),

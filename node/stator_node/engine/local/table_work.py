@@ -1,6 +1,6 @@
 """Activates and deletes tables, and fills and removes indexes, in a single process.
 
-`tables/lifecycle.py` asks for each step, which changes stored entries and then saves the table's
+`tables/states.py` asks for each step, which changes stored entries and then saves the table's
 next state. After a crash, the state on disk says which step to begin again.
 Invariant: an index is ACTIVE only when it holds every entry that follows from the table.
 """
@@ -31,7 +31,7 @@ from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import RETRY_SECONDS
+from stator_node.engine.tables.states import RETRY_SECONDS
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import Family, StorageDamaged, StorageFailed, StorageLocked
 from stator_node.pending import Pending

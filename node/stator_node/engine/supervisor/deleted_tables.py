@@ -26,7 +26,7 @@ from stator_node.engine.cluster_client.reports import holds_everywhere, identifi
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.partition_words import ANSWER_SECONDS, UNDELETED, PartitionWords
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
-from stator_node.engine.tables.lifecycle import NO_LAST_BACKUP
+from stator_node.engine.tables.states import NO_LAST_BACKUP
 
 logger = logging.getLogger(__name__)
 

@@ -1,6 +1,6 @@
 """Activates and deletes tables, and fills and removes indexes, in a cluster.
 
-`tables/lifecycle.py` asks for each step. The pods do the work, directed by `supervisor.py`, and
+`tables/states.py` asks for each step. The pods do the work, directed by `supervisor.py`, and
 this waits until they report what the next status promises. Invariant: a status is recorded only
 when each partition has acknowledged the revision before it, so it is the record of that.
 """

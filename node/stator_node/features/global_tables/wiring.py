@@ -56,7 +56,7 @@ def cluster_control(
 
 
 def control_without_regions(role: ControlRole) -> None:
-    role.life.amend = partial(without_regions.amended, role.clock)
+    role.life.amendments.append(partial(without_regions.amended, role.clock))
 
 
 def _service(

@@ -32,7 +32,7 @@ from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import NO_LAST_BACKUP
+from stator_node.engine.tables.states import NO_LAST_BACKUP
 from stator_node.features.monitoring.timings import PoolTimings
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks

@@ -10,12 +10,14 @@ default one. While it is a team's, it gets no item of another owner.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final, Literal
 
 from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.dead_letters import SHARED, Source
 from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table, TimeToLive
+from stator_node.engine.tables.lifecycle import Change
 from stator_node.interfaces import Caller
 from stator_node.pending import answer_to
 from stator_node.roles.archived_records import ArchivedRecords, ByName
@@ -31,7 +33,7 @@ class DeadLetterKeeping:
         self._catalog = role.catalog
         self._role = role
         self._asked: dict[str, tuple[Source, Table | None]] = {}  # by a CreateTable under way
-        role.life.mark_new = self._marked
+        role.life.amendments.append(self._marked)
         role.archived[KIND] = ArchivedRecords(dict, self._adopt, lambda _: {}, adopts_tables=True)
 
     def readable(self, source: Source) -> list[str]:
@@ -88,15 +90,18 @@ class DeadLetterKeeping:
         finally:
             del self._asked[name]
 
-    def _marked(self, table: Table, caller: Caller) -> Table:
-        if table.name not in self._asked or caller is not self._role.caller:
-            return table
+    def _marked(self, change: Change, caller: Caller) -> Change:
+        """Add to the table of `_create` what no request can say."""
+        table = change.after
+        if change.before or table.name not in self._asked or caller is not self._role.caller:
+            return change
         source, last = self._asked[table.name]
-        return table.changed(
+        marked = table.changed(
             letters_of=source.lineage_id,
             time_to_live=TimeToLive(dead_letters.EXPIRES, "ENABLED", table.created),
             owner=table.owner if last is None or last.owner is None else last.owner,
         )
+        return replace(change, after=marked)
 
     def _adopt(self, archived: ByName) -> None:
         """Mark the tables that the pool's restore has just begun. Raises StorageFailed."""

@@ -62,7 +62,8 @@ class GlobalTables:
         self.want, self.retract = wishes.want, wishes.retract
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
         self._reported_minute = 0
-        context.life.amend, context.life.follower = self._changes.amended, context.caller
+        context.life.amendments.append(self._changes.amended)
+        context.life.follower = context.caller
 
     def change_by(self, operations: Mapping[str, ApiOperation]) -> None:
         """Change tables through these operations from now on, and not `TableLifecycle`'s."""

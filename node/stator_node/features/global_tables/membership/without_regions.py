@@ -17,7 +17,7 @@ from stator_node.interfaces import Caller, Clock, ScalingCaller
 
 
 def amended(clock: Clock, change: Change, caller: Caller) -> Change:
-    """Adapt a change to a global table, as `TableLifecycle.amend`. Raises ValidationException."""
+    """Adapt a change to a global table, as an `Amendment`. Raises ValidationException."""
     before, after, now = change.before, change.after, clock.now()
     if before is None or (agreement := Agreement.of(before)) is None:
         return change

@@ -45,9 +45,8 @@ class RecoveryService:
         self._jobs = jobs = backups.service.jobs
         Fillings(jobs, backups.service.loader, role.settings.account, self._reaching)
         self._recovering = Recovering(role, data, backups, self._reaching)
-        life = role.life
-        self._check_creation, life.check_creation = life.check_creation, self._check_new
-        self._amend, life.amend = life.amend, self._check_change
+        role.life.creation_checks.append(self._check_new)
+        role.life.amendments.insert(0, self._check_change)  # It judges a change as it was asked.
         role.status["recoveries"] = self.statuses
         role.run(self._run)
         role.at_stop(self._close)
@@ -70,7 +69,6 @@ class RecoveryService:
     def _check_new(self, table: Table, caller: Caller) -> None:
         if self._incarnation.is_provisional and not isinstance(caller, RestoringCaller):
             raise ServiceUnavailable(answers.PROVISIONAL)
-        self._check_creation(table, caller)
 
     def _check_change(self, change: Change, caller: Caller) -> Change:
         """A copy gets its source's latest policies and tags. Any other change would be lost."""
@@ -85,7 +83,7 @@ class RecoveryService:
                     f"Table {change.before.name} is being copied by recovery {job.name}. Wait for "
                     "that, or cancel it."
                 )
-        return self._amend(change, caller)
+        return change
 
     def _reaching(self) -> Reach:
         self._reach = self._reach or Reach(self._pool)

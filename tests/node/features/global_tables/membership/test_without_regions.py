@@ -18,7 +18,7 @@ async def lose_regions(region):
         task.cancel()
     await asyncio.wait(region.running)
     region.cut = set(region.world)
-    region.node.life.amend = partial(without_regions.amended, region)
+    region.node.life.amendments = [partial(without_regions.amended, region)]
 
 
 async def regain_regions(region):

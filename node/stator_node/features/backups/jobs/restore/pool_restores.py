@@ -70,7 +70,7 @@ class PoolRestores:
         self._lookups = Lookups()
         self.gate = RestoreGate(next(iter(context.jobs.running_of(POOL_RESTORE)), None))
         self._settings: Settings | None = None  # of the running job, once it has read them
-        context.life.check_creation = self.gate.check_creation
+        context.life.creation_checks.append(self.gate.check_creation)
         tables.before_serving = self._before_serving
         context.jobs.register(POOL_RESTORE, self._work)
 
