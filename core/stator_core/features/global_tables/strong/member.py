@@ -61,13 +61,10 @@ class Outcome(NamedTuple):
 
 
 class Unapplied(NamedTuple):
-    """Committed writes to apply.
-
-    `own` has the numbers of this incarnation's requests among them.
-    """
+    """Committed writes to apply. `own` has this Region's requests among them."""
 
     writes: list[Write]
-    own: list[int]
+    own: list[LogRequest]
     reached: Applied
 
 
@@ -194,15 +191,17 @@ class Member:
             stamp = max(stamp + 1, ask.stamp)
             version = stamp, region_number(self._regions[ask.origin - 1])
             writes.append(Write(ask.key, version, version, xxh3_64_intdigest(ask.item), ask.item))
-            if (ask.origin, ask.life) == (self._own, self._log.mark.life):
-                own.append(ask.number)
+            if ask.origin == self._own:
+                own.append(ask)
         reached = Applied(entries[-1].index, entries[-1].term, stamp, sealed_by)
         return Unapplied(writes, own, reached)
 
     def was_applied(self, done: Unapplied) -> None:
         self.applied = done.reached
-        for number in self._waiting.keys() & done.own:
-            self._waiting[number].is_written = True
+        # A Region that was put back from a copy uses a life and its numbers again.
+        for ask in done.own:
+            if (waiting := self._waiting.get(ask.number)) and waiting.ask == ask:
+                waiting.is_written = True
 
     def _send_asks(self, now: int) -> None:
         """Send or resend the waiting requests to the leader.

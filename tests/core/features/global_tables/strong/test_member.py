@@ -115,6 +115,27 @@ def test_a_member_that_has_less_than_it_once_reported_is_damaged(regions):
         east.receive(regions.now, Head("Music", GROUP.group, "west", beyond, beyond), [])
 
 
+def test_a_member_that_is_put_back_takes_no_forgotten_write_for_its_new_one(regions):
+    def start(name):
+        log = StoredLog(b"j", regions.records[name].get)
+        regions.members[name] = Member(GROUP, name, log, regions.now, random.Random(name).randrange)
+
+    leader = regions.members["east"].leader
+    put_back, behind = (name for name in GROUP.regions if name != leader)
+    copy, regions.cut_off = dict(regions.records[put_back]), {behind}
+    forgotten = regions.write(put_back, stamp=1)
+    regions.run(1)
+
+    regions.records[put_back] = copy
+    start(put_back)
+    start(leader)  # So nobody remembers what the other has acknowledged.
+    assert regions.write(put_back, stamp=900) == forgotten
+    regions.run(8)
+
+    assert [each.version[0] for each in regions.written[leader]][-1] == 1
+    assert not regions.members[put_back].outcomes()[forgotten].is_written
+
+
 def test_a_write_is_never_sent_in_a_second_term_but_a_read_is(regions):
     regions.cut_off = set(GROUP.regions)
     for name, member in regions.members.items():
