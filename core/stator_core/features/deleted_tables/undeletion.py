@@ -84,7 +84,8 @@ def notes(kept: Table, table: Table) -> Iterator[str]:
             f"Time to live was on, by the attribute {expiry.attribute_name}. It stays off until "
             "you switch it on, which deletes the items that are due."
         )
-    if own := [it.uuid for it in kept.triggers if not former_of_stream(kept, it.stream_label)]:
+    of_streams = (it for it in kept.triggers if it.stream_label is not None)
+    if own := [it.uuid for it in of_streams if not former_of_stream(kept, it.stream_label)]:
         yield f"Its triggers stay off until you create them again: {', '.join(own)}."
     if kept.deletion.had_kinesis:
         yield "Its Kinesis destination stays off until you enable it again."

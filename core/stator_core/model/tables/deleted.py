@@ -18,6 +18,7 @@ its small partitions may merge, and split again after an undeletion.
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.tables.deletion import (
@@ -32,7 +33,9 @@ from stator_core.model.tables.former import arn_with_name, former_tables
 from stator_core.model.tables.replication import PARTED_BY_LEAVING
 from stator_core.model.tables.revisions import in_force
 from stator_core.model.tables.status import DELETED
-from stator_core.model.tables.table import Fill, Index, Table
+from stator_core.model.tables.table import Fill, Index, Table, TableTrigger
+
+KINESIS_DRAIN_SECONDS: Final = 10.0
 
 
 def deletion_record(
@@ -54,11 +57,26 @@ def deletion_record(
 def table_deleted(table: Table) -> Table:
     """Return a table once it has given up its name. Its streams end, and nothing expires.
 
-    It goes on feeding the archive until its last backup is whole.
+    It goes on feeding the archive until its last backup is whole, and Kinesis while it is kept.
     """
     assert table.status == "DELETING"
-    triggers = tuple(each for each in table.triggers if each.stream_label is not None)
-    return table.changed(status=DELETED, change_under_way=None, replication=None, triggers=triggers)
+    return table.changed(status=DELETED, change_under_way=None, replication=None)
+
+
+def feeds_kinesis(deleted: Table) -> bool:
+    """Return whether a deleted table still sends its last changes to a Kinesis destination."""
+    assert deleted.deletion is not None
+    return not deleted.deletion.is_partly_lost and _of_streams(deleted) != deleted.triggers
+
+
+def awaits_kinesis(kept: Table, now: float) -> bool:
+    """Return whether its last changes have had less time to leave than a Disable gives them."""
+    assert kept.deletion is not None
+    return feeds_kinesis(kept) and now < kept.deletion.time + KINESIS_DRAIN_SECONDS
+
+
+def _of_streams(table: Table) -> tuple[TableTrigger, ...]:
+    return tuple(each for each in table.triggers if each.stream_label is not None)
 
 
 def table_purged(table: Table) -> Table:
@@ -67,6 +85,7 @@ def table_purged(table: Table) -> Table:
     assert table.deletion is not None
     return table.unarchived().changed(
         deletion=replace(table.deletion, kept_until=None),
+        triggers=_of_streams(table),
         global_indexes=tuple(replace(each, status="DELETING") for each in table.global_indexes),
     )
 
@@ -88,7 +107,7 @@ def table_undeleted(kept: Table, name: str, table_id: str, now: float) -> Table:
         if kept.stream
         else kept.latest_stream_label,
         time_to_live=None,
-        triggers=tuple(trigger.ended_with(last_label) for trigger in kept.triggers),
+        triggers=tuple(trigger.ended_with(last_label) for trigger in _of_streams(kept)),
         # A job may have deferred the indexes. A local one has no status that could say so.
         fill=Fill(is_done=True) if is_unfinished and kept.local_indexes else None,
         global_indexes=tuple(

@@ -19,7 +19,7 @@ from stator_core.model.evidence.purges import NoPeriod, PurgeEvidence, PurgeRequ
 from stator_core.model.evidence.tables import DropEvidence, deletion_of, table_dropped
 from stator_core.model.feeds.stream_shards import with_form_of_ids
 from stator_core.model.tables import status as table_status
-from stator_core.model.tables.deleted import table_deleted, table_purged
+from stator_core.model.tables.deleted import awaits_kinesis, table_deleted, table_purged
 from stator_core.model.tables.deletion import Cause
 from stator_core.model.tables.table import Table
 from stator_node import periodic
@@ -32,6 +32,7 @@ from stator_node.pending import Tasks, doubling_pauses
 logger = logging.getLogger(__name__)
 RETRY_SECONDS = 1.0
 COLLECT_SECONDS_MIN, COLLECT_SECONDS_MAX = 0.05, 2.0  # between two looks at a table that is due
+LAST_CHANGES = "its last changes get a few seconds to reach Kinesis"
 NO_LAST_BACKUP = (
     "its last backup is not whole yet, which needs the object store and the table's key;"
     " `stator archive status` says more, and `stator purge` does without it"
@@ -117,7 +118,8 @@ class TableStates:
     def why_not_collected(self, kept: Table) -> str | None:
         """Say what keeps a kept table's items, apart from its period. None: nothing does."""
         last_backup = None if kept.archive_timeline is None else NO_LAST_BACKUP
-        return self.awaited_partitions(kept) or last_backup
+        kinesis = LAST_CHANGES if awaits_kinesis(kept, self._clock.now()) else None
+        return self.awaited_partitions(kept) or last_backup or kinesis
 
     def purge(self, kept: Table, evidence: PurgeEvidence) -> None:
         """Collect a table, whose items and indexes then go for good. Raises StorageFailed.

@@ -3,7 +3,8 @@
     kinesis/TABLE_ID   a record of the control store, version 1: {"table_name", "destinations"}
 
 The record is the truth, and the trigger follows it. Every step may be done again, so the control
-role may die between any two. One that has ended has no trigger, and a record goes with its table.
+role may die between any two. One that has ended has no trigger. A record goes when its table has
+no more to send, which is at the purge or the undeletion.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from stator_core.features.triggers.kinesis import RECORDS_MAX
 from stator_core.features.triggers.trigger import Definition, Settings, Target, Trigger
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
+from stator_core.model.tables.deleted import KINESIS_DRAIN_SECONDS, feeds_kinesis
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.records import from_json, to_json
 from stator_core.requests.tables import kinesis_destinations as requests
@@ -39,7 +41,7 @@ logger = logging.getLogger(__name__)
 
 KIND: Final = "kinesis"
 LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is unavailable
-DRAIN_SECONDS: Final = 10.0  # so long Disable waits for the changes before it
+DRAIN_SECONDS: Final = KINESIS_DRAIN_SECONDS  # so long Disable waits for the changes before it
 NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
 RESTORED: Final = "Its table was restored: enable it again"
@@ -135,7 +137,10 @@ class Destinations:
 
     def _has_work(self, table_id: str) -> bool:
         status = self._records[table_id]["destinations"][0]["status"]
-        return status in ("ENABLING", "UPDATING", "DISABLING") or self._table(table_id) is None
+        if self._table(table_id) is not None:
+            return status in ("ENABLING", "UPDATING", "DISABLING")
+        kept = (it for it in self._catalog.deleted.values() if it.table_id == table_id)
+        return not (status in ENABLED and any(map(feeds_kinesis, kept)))
 
     async def _work(self, table_id: str) -> None:
         """Try once to settle a table's destination. While there is work, `run` tries again."""

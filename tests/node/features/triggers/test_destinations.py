@@ -8,6 +8,7 @@ import orjson
 import pytest
 
 from stator_core.errors import ResourceInUseException, ValidationException
+from stator_core.model.evidence.purges import PurgeRequested
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers import destinations
@@ -184,6 +185,31 @@ async def test_it_goes_with_its_table(music):
 
     assert music.listed == []
     await music.until(lambda: not music.stored and not music.service.triggers)
+
+
+@pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.parametrize("kept_seconds, away_seconds", [(0, 3), (3600, 15)])
+def test_a_deleted_table_sends_the_rest_while_it_is_kept(is_cluster, kept_seconds, away_seconds):
+    async def story(music):
+        catalog = music.role.catalog
+        music.role.life.kept_seconds = lambda _: kept_seconds
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        await music.call("DeleteTable", TableName="Music")
+        await music.until(lambda: "Music" not in catalog.tables)
+        await music.make_music()
+        await music.put(3)
+        await asyncio.sleep(away_seconds)
+        music.function.is_away = False
+
+        await music.until(lambda: music.function.numbers == [1, 2])
+        assert music.listed == []
+        for kept in catalog.kept() if kept_seconds else ():
+            music.role.life.purge(kept, PurgeRequested(kept.table_id))
+        await music.until(lambda: not (music.stored or music.service.triggers or catalog.kept()))
+
+    story_of(story, is_cluster=is_cluster)()
 
 
 @story_of
