@@ -3,6 +3,7 @@
 Only `processes/` and `cli/` import this package, so nothing else knows of an earlier format.
 `converters.py` lists the functions for records that cannot be rewritten in place. `folders.py`
 migrates a data directory, and `control_records.py` a control store, by the list in `steps.py`.
+`archived_kinds.py` has the kinds of records that a restore meets only in earlier archives.
 
 The earlier releases have no tags. 0.1.0 is the commit `e30f333`, 0.1.1 is `5cc1aab`, 0.2.0 is
 `a8fa3c1b`, 0.3.0 is `0c4d3587`, 0.4.0 is `4f512e1e` and 0.5.0 is `36baed34`.

@@ -28,6 +28,7 @@ from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.interfaces import ApiOperation, Clock, ItemStore
 from stator_node.migrations import control_records
+from stator_node.migrations.archived_kinds import EARLIER_KINDS
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.control import ClusterData, ControlRole, table_lifecycle
@@ -88,6 +89,7 @@ def cluster_control(
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
+    role.archived |= EARLIER_KINDS
     role.over_records = partial(_unstarted_role, settings, view, clock)
     role.before_undeletion.append(work.check_undeletion)
     role.before_purge.append(supervisor.deleted_tables.words.check_purge)

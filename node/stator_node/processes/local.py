@@ -49,6 +49,7 @@ from stator_node.engine.usage.meters import Meters
 from stator_node.features.encryption.flags import keys_of
 from stator_node.interfaces import DiskStore, Executor, StorageFailed
 from stator_node.migrations import control_records
+from stator_node.migrations.archived_kinds import EARLIER_KINDS
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
@@ -165,6 +166,7 @@ def local_control(
     role = ControlRole(
         settings, store, catalog, life, of_tables, NoStorageNodes(), Leadership(store), level=level
     )
+    role.archived |= EARLIER_KINDS
     if not must_preload(settings, features, store, catalog):
         role.deferred.defer()
     for feature in features.all:

@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from stator_core.model.tables.table import Table
+
 ByName = Mapping[str, dict[str, Any]]  # JSON
 
 
@@ -15,7 +17,7 @@ class ArchivedRecords:
 
     `offer` is called every second, and a new answer is written to the object store: it leaves out
     what changes by itself. `restore` adds those whose names are free, durably and with effect at
-    once. It is safe to do twice, and raises StorageFailed.
+    once, before the first table serves. It is safe to do twice, and raises StorageFailed.
     """
 
     offer: Callable[[], ByName]
@@ -23,8 +25,8 @@ class ArchivedRecords:
     count: Callable[[ByName], Mapping[str, int]]  # for people: by a plural noun
     # Why this pool cannot take these records, with the remedy. An archive may have none.
     obstacle: Callable[[ByName], str | None] = lambda _: None
-    # The owner that these records give a table of this name, if its description has none.
-    owner_of: Callable[[ByName, str], str | None] = lambda _records, _name: None
+    # A table that is about to be restored, with what only these records say of it.
+    completed: Callable[[ByName, Table], Table] = lambda _records, table: table
     is_secret: bool = False  # the pool key seals them
     # The text of each policy, after the name of its record.
     policies: Callable[[ByName], Iterable[tuple[str, str]]] = lambda _: ()
@@ -36,8 +38,5 @@ class ArchivedRecords:
     # Set for records that guard items, which are then restored no later than these are known.
     # It takes a function to call at each change.
     watch: Callable[[Callable[[], None]], None] | None = None
-    # Records are back before the first table serves. These instead are named by tables, and are
-    # restored once all tables are made, in every try.
-    adopts_tables: bool = False
     # Awaited before the restore ends, for records that wait until their tables are ACTIVE.
     finish: Callable[[], Awaitable[None]] | None = None

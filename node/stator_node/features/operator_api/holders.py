@@ -12,6 +12,7 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.holder import Holder, TableSpec
 from stator_core.json_types import Members
+from stator_core.model.tables.table import Table
 from stator_core.records import from_json, to_json
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
@@ -61,7 +62,7 @@ class Holders:
             self._offered = None
 
     def archived(self) -> ArchivedRecords:
-        return ArchivedRecords(self._offer, self._restore, lambda _: {}, owner_of=_namespace_in)
+        return ArchivedRecords(self._offer, self._restore, lambda _: {}, completed=_with_owner)
 
     def _stored_spec(self, name: str) -> Members | None:
         return self._records.get(name, {}).get("spec")
@@ -108,5 +109,8 @@ class Holders:
         self._offered = None
 
 
-def _namespace_in(archived: ByName, name: str) -> str | None:
-    return from_json(Holder, archived.get(name, {})).namespace
+def _with_owner(archived: ByName, table: Table) -> Table:
+    """Give a table without an owner the namespace of its holder."""
+    if table.owner is not None:
+        return table
+    return table.changed(owner=from_json(Holder, archived.get(table.name, {})).namespace)

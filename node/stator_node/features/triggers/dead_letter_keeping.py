@@ -11,7 +11,7 @@ default one. While it is a team's, it gets no item of another owner.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final, Literal
+from typing import Literal
 
 from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.dead_letters import SHARED, Source
@@ -20,10 +20,7 @@ from stator_core.model.tables.table import Table, TimeToLive
 from stator_node.engine.tables.lifecycle import Change
 from stator_node.interfaces import Caller
 from stator_node.pending import answer_to
-from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
-
-KIND: Final = "dead-letters"  # Only the archives of earlier releases have such records.
 
 
 class DeadLetterKeeping:
@@ -34,7 +31,6 @@ class DeadLetterKeeping:
         self._role = role
         self._asked: dict[str, tuple[Source, Table | None]] = {}  # by a CreateTable under way
         role.life.amendments.append(self._marked)
-        role.archived[KIND] = ArchivedRecords(dict, self._adopt, lambda _: {}, adopts_tables=True)
 
     def readable(self, source: Source) -> list[str]:
         """Return the tables that may have its letters. An undeletion can bring back a second."""
@@ -102,12 +98,6 @@ class DeadLetterKeeping:
             owner=table.owner if last is None or last.owner is None else last.owner,
         )
         return replace(change, after=marked)
-
-    def _adopt(self, archived: ByName) -> None:
-        """Mark the tables that the pool's restore has just begun. Raises StorageFailed."""
-        for table in filter(None, map(self._catalog.tables.get, archived)):
-            if table.letters_of is None:
-                self._role.life.save(table.changed(letters_of=SHARED))
 
     def _own(self, source: Source) -> list[Table]:
         return [table for table in self._named(source) if source.owns(table)]

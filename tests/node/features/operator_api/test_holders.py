@@ -47,11 +47,10 @@ def test_a_restored_pool_knows_whose_a_table_is():
         (holders := opened(old)).save("Music", RED)
         archived = opened(new).archived()
         archived.restore(holders.archived().offer())
-        assert [archived.owner_of(holders.archived().offer(), it) for it in ("Music", "Other")] == [
-            "red",
-            None,
-        ]
-        assert not archived.adopts_tables
+        music = old.catalog.tables["Music"]
+        tables = music, music.changed(name="Other"), music.changed(owner="own")
+        restored = [archived.completed(holders.archived().offer(), table) for table in tables]
+        assert [table.owner for table in restored] == ["red", None, "own"]
         assert opened(new).waiting_for("Music") == "red"
 
     run(scene())

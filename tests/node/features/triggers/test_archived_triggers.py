@@ -8,6 +8,7 @@ from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.attempts import GivenUp
 from stator_core.features.triggers.records import Record
 from stator_node.features.triggers import archived_triggers, destinations
+from stator_node.migrations.archived_kinds import EARLIER_KINDS
 from support import virtual_hosts
 from support.one_node import Node
 from support.triggers.kinesis_destination import ARN, TARGET, Kinesis
@@ -125,7 +126,8 @@ def test_the_dead_letters_in_an_archive_of_0_5_0_are_read_and_take_no_more():
         old = GivenUp([Record(0, "", "1", "id", b"{}")], "Why", 1, None)
         await new.kept.dead_letters.put(LETTERS, new.trigger.uuid, old)
 
-        new.role.archived["dead-letters"].restore({LETTERS: {"version": 1}})
+        letters, archived = new.process.catalog.tables[LETTERS], {LETTERS: {"version": 1}}
+        new.role.life.save(EARLIER_KINDS["dead-letters"].completed(archived, letters))
         new.handling.handler = poisoned(1)
         await new.put(1)
         await new.until(lambda: new.status.counts["DeadLetters"])

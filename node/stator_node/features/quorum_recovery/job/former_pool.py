@@ -6,7 +6,7 @@ never starts, so no feature has to know where they come from.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import aclosing
 from dataclasses import replace
 
@@ -15,7 +15,6 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Secti
 from stator_core.features.quorum_recovery import sources
 from stator_core.features.quorum_recovery.survey import Survey
 from stator_core.model.formats.object_format import NotRestorable
-from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.restore import pool_settings
 from stator_node.features.quorum_recovery.job.reading import Survivors
@@ -86,17 +85,12 @@ class FormerRecords:
     def restore(self) -> None:
         """Restore the records that must be there before any table is."""
         for name, its in self._records.items():
-            if not self._kinds[name].adopts_tables:
-                self._kinds[name].restore(its)
+            self._kinds[name].restore(its)
         for inherit in self._inherits:
             inherit(self.store)
 
-    async def adopt(self, tables: Collection[Table]) -> None:
-        """Restore the records that are named by these tables."""
-        names = {table.name for table in tables}
-        for name, its in self._records.items():
-            if self._kinds[name].adopts_tables:
-                self._kinds[name].restore({key: each for key, each in its.items() if key in names})
+    async def finish(self) -> None:
+        """Restore the records that have waited for their tables."""
         for kind in self._kinds.values():
             if kind.finish is not None:
                 await kind.finish()

@@ -207,7 +207,7 @@ class Recovering:
         if former is None:
             await self._living.refill(recovery_of(job))
         else:
-            await former.adopt([table for table in self._catalog.tables.values() if table.replaces])
+            await former.finish()
             self._add_notes(job, former.notes)
         await self._until_acknowledged(job)
         job.facts["serves"] = True

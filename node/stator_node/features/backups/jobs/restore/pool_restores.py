@@ -271,7 +271,7 @@ class PoolRestores:
         stored = await self._sources.read(job.name, facts["record"], facts["asked"])
         history = await self._sources.history(stored, _tables(facts))
         self._settings = settings = settings_of(history, _tables(facts), self._records)
-        sources = {each.name: self._owned(each, settings) for each in settings.record.tables}
+        sources = {each.name: self._completed(each, settings) for each in settings.record.tables}
         for plan in _tables(facts):
             child = self._jobs.get(RESTORE, _child_name(job, plan))
             if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
@@ -294,14 +294,10 @@ class PoolRestores:
                 return
             else:  # It has no tables.
                 self._restore_records(job, settings)
-        self._adopt_tables(job, settings.record)
 
-    def _owned(self, table: Table, settings: Settings) -> Table:
-        """Give a table without an owner the one that the archive's records name, if any do."""
-        _, opened, _ = settings
-        for name, records in opened.items():
-            if table.owner is None:
-                table = table.changed(owner=self._records.kinds[name].owner_of(records, table.name))
+    def _completed(self, table: Table, settings: Settings) -> Table:
+        for name, records in settings.opened.items():
+            table = self._records.kinds[name].completed(records, table)
         return table
 
     def _before_serving(self) -> None:
@@ -328,19 +324,9 @@ class PoolRestores:
             if is_replaced and table.name not in planned:
                 audit_tables.hand_on_policy(self._context, table)
         for name, records in opened.items():
-            if not self._records.kinds[name].adopts_tables:
-                self._records.kinds[name].restore(records)
+            self._records.kinds[name].restore(records)
         self._jobs.save(replace(job, facts=job.facts | {"has_records": True}))
         job.facts["has_records"] = True
-
-    def _adopt_tables(self, job: PoolRestoreJob, record: PoolRecord) -> None:
-        """Restore the records that need their table, but none for a namesake of that table."""
-        ids = {each.facts["table_id"] for each in self._children(job)}
-        made = {it.name for it in self._context.catalog.tables.values() if it.table_id in ids}
-        for name, kind in self._records.kinds.items():
-            if kind.adopts_tables and name in record.parts:
-                records = self._records.opened(name, record.parts[name]) or {}
-                kind.restore({table: each for table, each in records.items() if table in made})
 
     def _has_left_its_table(self, failed: RestoreJob) -> bool:
         """Return whether a failed job has left its filled table, which may still lack recovery."""

@@ -17,7 +17,7 @@ from support import virtual_hosts
 from support.access.access_policies import allow, deny, document
 from support.backups.archived_pool import ArchivedPool, in_virtual_time
 from support.backups.memory_store import at_once
-from support.one_node import CALLER, item, table_body
+from support.one_node import CALLER, item
 from support.vectors import vector, vector_index
 
 
@@ -341,9 +341,12 @@ async def test_a_table_gets_the_owner_of_its_description_or_of_the_records_befor
     old = await ArchivedPool().make("Ann", "Bob", "Cat")
     old.process.life.save(old.tables["Ann"].changed(owner="own"))
     held = {name: {"namespace": "held"} for name in ("Ann", "Bob")}
-    old.kinds["holders"] = kind = ArchivedRecords(
-        lambda: held, len, lambda _: {}, owner_of=lambda of, name: of.get(name, {}).get("namespace")
-    )
+
+    def with_owner(records, table):
+        return table.changed(owner=table.owner or records.get(table.name, {}).get("namespace"))
+
+    kind = ArchivedRecords(lambda: held, len, lambda _: {}, completed=with_owner)
+    old.kinds["holders"] = kind
     pool = await old.lose()
     pool.kinds["holders"], pool.process.life.owner_of_new = kind, lambda _: "prefix"
 
@@ -363,27 +366,6 @@ async def test_no_table_serves_if_the_records_cannot_be_restored():
     assert (pool.tables, pool.users) == ({}, [])
     obstacles.clear()
     assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
-
-
-@in_virtual_time
-async def test_a_record_adopts_the_table_of_a_later_try_and_never_a_namesake():
-    old, adopted = await ArchivedPool().make("Ann", "Bob"), []
-    kind = ArchivedRecords(lambda: {"Bob": {}}, adopted.extend, lambda _: {}, adopts_tables=True)
-    old.kinds["letters"] = kind
-    pool = await old.lose()
-    pool.kinds["letters"] = kind
-    await pool.ask(ClientToken="one")
-    [name] = old.names(f"{old.tables['Bob'].archive_timeline}/slices/")
-    content = pool.archive.objects.pop(name)
-    assert (await pool.restore_all())["Status"] == "FAILED"
-    pool.archive.objects[name] = content
-    adopted.clear()
-    await pool.process.create(table_body("Bob"))
-    assert ((await pool.restore_all("two"))["Status"], adopted) == ("FAILED", [])
-
-    await pool.call("DeleteTable", TableName="Bob")
-    await pool.until(lambda: "Bob" not in pool.tables)
-    assert ((await pool.restore_all("three"))["Status"], adopted) == ("COMPLETED", ["Bob"])
 
 
 async def cancelled_after_ann(*, then):
