@@ -110,3 +110,20 @@ def test_sources_stay_that_have_a_table_which_the_first_recovery_had_yet_to_copy
         assert is_released(source)
 
     follow(story, POOL)
+
+
+def test_sources_stay_whose_table_has_only_a_namesake_in_the_pool(lone_survivor):
+    async def story(pool):
+        _, (_, *lost) = await recover_and_write(pool)
+        pool.lose(lost)
+        second = (await pool.recover())["PlanId"]
+        await pool.ask("DeleteTable", "Music")
+        await pool.until("Music", "StatorListDeletedTables")
+        await pool.create()
+        await asyncio.sleep(3)
+
+        with pytest.raises(Refused, match=r"Music.*--accept-empty"):
+            await pool.wish(second, "ACCEPT")
+        assert not is_released(pool.survivor)
+
+    lone_survivor(story, POOL)

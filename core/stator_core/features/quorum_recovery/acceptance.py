@@ -73,12 +73,17 @@ def _only_in_sources(orphan: Recovery, planned: Plan, statuses: Mapping[str, Jso
         if table["MissingSince"] is None and status["PlanId"] != orphan.plan_id
     }
     present = plan.tables_of(planned.surveys) if planned.scope is Scope.NONE else []
-    whole = {(table.name, _deleted_at(table)) for table in present if table.name not in partial}
+    whole = {(it.name, _deleted_at(it)): it for it in present if it.name not in partial}
+
+    def is_copied(source: Table) -> bool:
+        found = whole.get((copies.name_of_copy(source, orphan.plan_id), _deleted_at(source)))
+        return found is not None and copies.stems_from(found, source)
+
     sources = [survey for survey in planned.others if survey.incarnation == orphan.incarnation]
     return [
         table.name + (plan.OF_DELETED if table.deletion else "")
         for table in plan.tables_of(sources)
-        if (copies.name_of_copy(table, orphan.plan_id), _deleted_at(table)) not in whole
+        if not is_copied(table)
     ]
 
 

@@ -122,6 +122,16 @@ def serving_copy(filled: Table, source: Table, name: str, table_id: str, now: fl
     )
 
 
+def stems_from(table: Table, source: Table) -> bool:
+    """Return whether a table with the `name_of_copy` is that copy, or a later recovery's of it.
+
+    A new table has another lineage, and one from the archive does not count as undeleted. The copy
+    of a global table inherits no lineage, but its name has the recovery's id.
+    """
+    is_related = source.replication is not None or table.lineage_id == source.lineage_id
+    return is_related and table.undeletion is not None
+
+
 def kept_copy(copy: Table, source: Table, now: float) -> Table:
     """Return a `serving_copy` as a kept table, because its source did not serve."""
     deletion = source.deletion or deletion_record(source, now, "REQUESTED", NOT_SERVING, now)
