@@ -25,6 +25,7 @@ from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, in_turn
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.backups.jobs.transfer.bulk_run import (
+    STOPPING_SECONDS_MAX,
     BulkRun,
     check_repeatable,
     final_marks,
@@ -39,7 +40,6 @@ logger = logging.getLogger(__name__)
 BULK_PUTS_MAX: Final = 50
 LOOK_SECONDS: Final = 0.25
 CANCELLING_SECONDS_MIN: Final = 1.0  # so that a repeated request is answered like the first
-CANCELLING_SECONDS_MAX: Final = 10.0  # for its tasks to end their steps
 # A table often splits just after a load, and a split's right half must be told the marks again.
 MARKING_SECONDS: Final = 3_600  # after a job's end
 MARKING_PAUSE_SECONDS: Final = 300
@@ -155,7 +155,7 @@ class BulkPuts:
 
         That is checked from here, because a task may wait for long, even for a table that is gone.
         """
-        putting, patience = asyncio.create_task(self._put(job)), CANCELLING_SECONDS_MAX
+        putting, patience = asyncio.create_task(self._put(job)), STOPPING_SECONDS_MAX
         try:
             while not (await asyncio.wait([putting], timeout=LOOK_SECONDS))[0]:
                 self._table_of(job)

@@ -38,22 +38,25 @@ from stator_node.features.backups.jobs.facts import (
     shares_from,
     update_shares,
 )
+from stator_node.features.backups.jobs.jobs import PASSING
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import bulk_task, import_run
 from stator_node.features.backups.jobs.transfer.transfers import (
     TransferFailed,
+    asking_a_clients_bucket,
     check_allowed,
     requester_of,
     terms_of,
 )
 from stator_node.features.backups.jobs.workers import Task
-from stator_node.pending import side_by_side
+from stator_node.pending import side_by_side, wait_until_set
 from stator_node.scheduler import running_scheduler
 
 OBJECT_BYTES_MAX = 5 << 30
 SHARE_BYTES_MIN = 256 << 10
 # This part of a rate is divided evenly among the shares, and the rest by their bytes.
 EVEN_PART: Final = 0.1
+STOPPING_SECONDS_MAX: Final = 10.0  # for the tasks to end their steps
 MODIFIED: Final = "ObjectModifiedInS3DuringImport"
 STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left for wrong clocks.
 
@@ -121,7 +124,7 @@ def divided(objects: list[Tagged], workers: int, rate: int | None) -> list[Share
     return shares
 
 
-class _Cancelled(Exception):
+class _Stopped(Exception):
     """Ends a share between two steps, so that its progress tells all that it has written."""
 
 
@@ -138,6 +141,7 @@ class BulkRun:
         self._names = outputs.Names.of(self._output, job.name)
         self._requester = requester_of(job)
         self._shares = shares_of(job)
+        self._has_failed = False
 
     async def run(self, table: Table) -> None:
         if "objects" not in self._job.facts:
@@ -150,8 +154,7 @@ class BulkRun:
         # The last attempt may have failed to save, and marks must rest on what is saved.
         self._save()
         check_repeatable(self._job, self._context.clock.now())
-        objects = await self._objects()
-        await side_by_side(self._read(table, objects, n) for n in range(len(self._shares)))
+        await self._read_all(table, await self._objects())
         if self._job.facts.get("is_cancelled"):
             return
         if unread := next((each.unread for each in self._shares if each.unread), None):
@@ -216,13 +219,40 @@ class BulkRun:
         job = self._job
         return await import_run.saved_listing(self._context.jobs, job, job.facts["objects"])
 
+    def _is_stopping(self) -> bool:
+        return self._has_failed or bool(self._job.facts.get("is_cancelled"))
+
+    async def _read_all(self, table: Table, objects: list[Tagged]) -> None:
+        """Read all shares. One that fails stops the others as a cancellation does."""
+        reading, all_ended = set(range(len(self._shares))), asyncio.Event()
+
+        def end(number: int) -> None:
+            reading.discard(number)
+            if not reading:
+                all_ended.set()
+
+        async def read(number: int) -> None:
+            try:
+                with asking_a_clients_bucket():
+                    await self._read(table, objects, number)
+            except PASSING:
+                raise  # The next attempt repeats the unsaved steps.
+            except Exception:
+                self._has_failed = True
+                end(number)
+                await wait_until_set(all_ended, STOPPING_SECONDS_MAX)
+                raise
+            end(number)
+
+        await side_by_side(map(read, range(len(self._shares))))
+
     async def _read(self, table: Table, objects: list[Tagged], number: int) -> None:
         share, job = self._shares[number], self._job
         shown, described = job.facts["shown"], to_json(table)
         place = number * HASH_SPACE // len(self._shares)  # So tasks run where clients are served.
         own_series = writes.series_of(job.facts["plan"], number).hex()
-        with suppress(_Cancelled):
-            while share.at < share.end and not job.facts.get("is_cancelled"):
+        with suppress(_Stopped):
+            while share.at < share.end and not self._is_stopping():
                 listed = objects[share.at]
                 note = partial(self._note, number, listed)
                 if not listed.size:  # Such as a directory marker, which no store lets one read.
@@ -268,8 +298,8 @@ class BulkRun:
         share.files |= {kind: share.files.get(kind, 0) + 1 for kind in step.found}
         self._job.facts["stepped_at"][number] = self._context.clock.now()
         self._save()
-        if self._job.facts.get("is_cancelled"):
-            raise _Cancelled
+        if self._is_stopping():
+            raise _Stopped
 
     def _save(self) -> None:
         update_shares(self._job, self._shares)

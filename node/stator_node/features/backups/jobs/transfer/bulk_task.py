@@ -67,7 +67,22 @@ class _Read(NamedTuple):
 
 
 async def steps(context: TaskContext, task: BulkPutTask, progress: Json) -> AsyncGenerator[Step]:
+    """Yield the steps. What was written before an error is a step too, for the manifest."""
     source, tally = _Source(context, task, progress["rows"]), _Tally(task, progress)
+    try:
+        async with aclosing(_write(context, task, source, tally)) as written:
+            async for step in written:
+                progress = step.progress
+                yield step
+    except Exception:
+        if tally.rows > progress["rows"]:
+            yield tally.step(source.input.bytes_read)
+        raise
+
+
+async def _write(
+    context: TaskContext, task: BulkPutTask, source: _Source, tally: _Tally
+) -> AsyncGenerator[Step]:
     now, rate = asyncio.get_running_loop().time, task.facts["rate"] or math.inf
     is_accelerated = task.facts["shown"]["PerformanceTier"] == "ACCELERATED"
     pacing = Batches(WorkClass.JOBS, None if is_accelerated else context.metered_clients)

@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.features.access.authorization.requester import with_requester
 from stator_core.model.formats.transaction_format import MEMO, bounds
-from stator_node.engine.object_store.bucket import AccessRefused, Tagged
+from stator_node.engine.object_store.bucket import AccessRefused, ObjectChanged, Tagged
 from stator_node.engine.system_partition.client import AWAY, StoreAway
 from stator_node.engine.transactions import memo_sweep
 from stator_node.features.backups.jobs import service
@@ -138,6 +138,33 @@ def test_an_object_that_changes_meanwhile_fails_it(is_deleted):
         assert done["FailureCode"] == "ObjectModifiedInS3DuringImport"
         statuses = [status for status, _ in bulk.manifest().values()]
         assert statuses == ["FULLY_PROCESSED", "NOT_AVAILABLE", "NOT_PROCESSED"]
+
+
+def test_the_manifest_has_all_that_any_share_has_written_when_one_fails(monkeypatch):
+    monkeypatch.setattr(Workers, "count", 2)
+    monkeypatch.setattr(bulk_run, "SHARE_BYTES_MIN", 1)
+
+    async def read(bucket, name, _etag):
+        yield boats(range(200)) if name == "in/a" else bucket.objects[name]
+        if name == "in/a":
+            raise ObjectChanged(name)
+
+    @with_boats
+    async def _(bulk):
+        monkeypatch.setattr(type(bulk.bucket), "read", read)
+        files = {"in/a": boats(range(2000)), "in/b": boats(range(2000, 3900))}
+        done = await bulk.put(files, MaxWriteRequestUnits=2048)
+
+        assert done["FailureCode"] == "ObjectModifiedInS3DuringImport"
+        written = {int(each["pk"]["S"]) for each in await bulk.items()}
+        assert written & {0, 2000, 3899} == {0, 2000}
+        firsts = {"in/a": 0, "in/b": 2000}
+        assert written == {
+            firsts[name] + number
+            for name, (_, ranges) in bulk.manifest().items()
+            for first, last in ranges
+            for number in range(first, last + 1)
+        }
 
 
 @pytest.mark.parametrize("moment", ["amid a step", "after a file", "after the manifest"])
