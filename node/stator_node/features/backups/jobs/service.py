@@ -37,6 +37,7 @@ from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.features.backups.jobs.restore.archived_access import ArchivedAccess
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources, SharedArchive
 from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
+from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
 from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restore.restore_gate import RestoreGate
 from stator_node.features.backups.jobs.restore.restores import Restores
@@ -139,6 +140,10 @@ class BackupService:
         restores = PoolRestores(self._context, self._restores, records)
         self._operations |= restores.operations()
         return restores.gate
+
+    def archived_pools(self) -> PoolSources | None:
+        """Return what reads other pools' records, if there is an archive."""
+        return PoolSources(self._context) if self._context else None
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -63,7 +63,7 @@ class Recovering:
         self._data = data
         self._catalog = role.catalog
         self._jobs, self._loader = backups.service.jobs, backups.service.loader
-        self._archive = backups.archive
+        self._archive, self._pools = backups.archive, backups.service.archived_pools()
         self._reach = reach
         self._living = LivingTables(role, data, self._jobs)
         self._jobs.register(RECOVERY, self._work)
@@ -124,7 +124,11 @@ class Recovering:
         reach, accepts = self._reach(), confirmed.accepts_empty
         surveys = await planning.sealed_surveys(reach, confirmed)
         store = await former_pool.read_store(reach, surveys, self._role, accepts_damage=accepts)
-        return FormerRecords(self._role, store)
+        serving = (copy["identifier"] for copy in job.facts["copies"] or () if copy["serves"])
+        planned = [planned_part(self._jobs, job, identifier)[0] for identifier in serving]
+        former = FormerRecords(self._role, store, surveys, planned)
+        await former.revoke(self._pools)
+        return former
 
     async def _fill(self, job: RecoveryJob, *, serves: bool) -> str | None:
         """Fill the tables that serve, or the others. Return why one has failed."""
@@ -193,7 +197,7 @@ class Recovering:
         if not facts["is_copied"]:
             if why := await self._fill(job, serves=False):
                 facts["notes"].append(f"A deleted table could not be copied: {why}")
-            await self._hand_over(job, serves=False)
+            await self._hand_over(job, {}, serves=False)
             facts["is_copied"] = True
             self._jobs.save(job)
         await self._until_accepted(job)
@@ -203,7 +207,7 @@ class Recovering:
             former.restore()
             if self._archive is not None:
                 await self._archive.inherit(former.store)
-        await self._hand_over(job, serves=True)
+        await self._hand_over(job, former.tables if former else {}, serves=True)
         if former is None:
             await self._living.refill(recovery_of(job))
         else:
@@ -213,7 +217,10 @@ class Recovering:
         job.facts["serves"] = True
         self._jobs.save(job)
 
-    async def _hand_over(self, job: RecoveryJob, *, serves: bool) -> None:
+    async def _hand_over(
+        self, job: RecoveryJob, narrowed: Mapping[str, Table], *, serves: bool
+    ) -> None:
+        """`narrowed` has by TableId the sources with the archive's revocations."""
         for copy, child in self.fillings(job):
             filled = None if child is None else self._loader.table_of(child)
             if copy["serves"] != serves or child is None or filled is None:
@@ -221,14 +228,16 @@ class Recovering:
             if child.failure is not None:
                 await self._loader.abandon(replace(child, failure=CANCELLED))
             else:
-                self._give_name(job, copy, filled)
+                self._give_name(job, copy, filled, narrowed.get(copy["source_id"]))
                 await asyncio.sleep(0)
 
-    def _give_name(self, job: RecoveryJob, copy: PlannedCopy, filled: Table) -> None:
+    def _give_name(
+        self, job: RecoveryJob, copy: PlannedCopy, filled: Table, narrowed: Table | None
+    ) -> None:
         """A copy that takes its source's place gets the policies and tags that it has by now."""
         now, with_recovery = self._role.clock.now(), self._role.with_recovery
         present = self._living.source(copy["source_id"])
-        planned = planned_part(self._jobs, job, copy["identifier"])[0]
+        planned = narrowed or planned_part(self._jobs, job, copy["identifier"])[0]
         source = present if present and copy["becomes"] == copy["name"] else planned
         table = copies.serving_copy(filled, source, copy["becomes"], copy["copy_id"], now)
         if not copy["serves"]:

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from simulation.product.client import AccessKey, NotDone, Refused, Unknown
+from simulation.product.stories import SYSTEM
 from simulation.quorum_recovery.losing import POOL
 
 pytestmark = pytest.mark.long
@@ -49,5 +50,71 @@ def test_a_user_gets_503_until_the_first_answer_which_follows_the_policies(follo
             task.cancel()
 
         assert answers == {("Music", 50), ("Secret", "AccessDeniedException")}
+
+    follow(story, POOL)
+
+
+async def new_key(pool, name):
+    user, allow = {"UserName": name}, policy("Allow", "*")
+    await pool.ask("iam:CreateUser", **user)
+    await pool.ask("iam:PutUserPolicy", **user, PolicyName="all", PolicyDocument=allow)
+    made = await pool.ask("iam:CreateAccessKey", **user)
+    return AccessKey(made["AccessKeyId"], made["SecretAccessKey"])
+
+
+async def scanned(pool, key, name="Music"):
+    """Return the number of items, or the name of the refusal."""
+    try:
+        body = {"TableName": name, "ConsistentRead": True}
+        return (await pool.client.once(pool.region, "Scan", body, key=key))["Count"]
+    except Refused as error:
+        return str(error).partition(":")[0]
+
+
+def test_revocations_that_only_the_archive_has_hold(follow):
+    async def story(pool):
+        await pool.create()
+        secret = (await pool.create("Secret"))["TableArn"]
+        ann, bob, eve = [await new_key(pool, name) for name in ("ann", "bob", "eve")]
+        deny = policy("Deny", secret, Principal="*", Action="dynamodb:Scan")
+        await asyncio.sleep(3)
+        with pool.missed_by_the_survivor_of(SYSTEM):
+            await pool.ask("iam:DeleteAccessKey", UserName="eve", AccessKeyId=eve.access_key_id)
+            await pool.ask("iam:DeleteUserPolicy", UserName="bob", PolicyName="all")
+            await pool.ask("PutResourcePolicy", ResourceArn=secret, Policy=deny)
+            await asyncio.sleep(3)
+
+        notes = " ".join((await pool.recover())["Notes"])
+
+        assert await scanned(pool, eve) == "UnrecognizedClientException"
+        assert await scanned(pool, bob) == "AccessDeniedException"
+        assert await scanned(pool, ann, "Secret") == "AccessDeniedException"
+        assert await scanned(pool, ann) == 50
+        assert "users/bob" in notes and "The policies of Secret" in notes
+
+    follow(story, POOL)
+
+
+@pytest.mark.parametrize("is_store_back", [True, False])
+def test_an_archive_that_is_behind_or_away_takes_no_key(follow, is_store_back):
+    async def story(pool):
+        await pool.create()
+        await new_key(pool, "ann")
+        await asyncio.sleep(3)
+        cut_off = pool.region.outside.without_store
+        cut_off += pool.region.processes("supervisor")
+        bob = await new_key(pool, "bob")
+        await asyncio.sleep(3)
+        pool.lose(pool.region.processes("node")[1:])
+        plan_id = await pool.confirm()
+        if is_store_back:
+            cut_off.clear()
+
+        result = await pool.until_state(plan_id, "RECOVERED")
+        await pool.until_joined()
+
+        assert await scanned(pool, bob) == 50
+        assert ("The archive cannot be read" in str(result["Notes"])) != is_store_back
+        cut_off.clear()
 
     follow(story, POOL)

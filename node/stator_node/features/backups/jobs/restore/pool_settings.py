@@ -47,7 +47,7 @@ def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRe
         else:
             opened[name], latest[name] = then, [each or {} for each in now]
     warnings += _revoke(opened, latest, records)
-    warnings += follow_streams(opened, record.tables, records)
+    warnings += _follow_streams(opened, record.tables, records)
     tables = {each.name: each for each in record.tables}
     warnings += _fit_tables(tables, plans, history)
     return Settings(replace(record, tables=tuple(tables.values())), opened, warnings)
@@ -74,7 +74,7 @@ def _revoke(
     return [text] if changed else []
 
 
-def follow_streams(
+def _follow_streams(
     opened: dict[str, ByName], tables: Iterable[Table], records: ControlRecords
 ) -> list[str]:
     successors = {
