@@ -19,6 +19,7 @@ from stator_core.model.feeds.deleted_tables import holder_of_policy, owner_of_st
 from stator_core.model.policies import context
 from stator_core.model.policies.bindings import bound_text
 from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
+from stator_core.model.policies.documents import CLOSED
 from stator_core.model.tables.arn import index_arn, table_arn
 from stator_core.model.tables.owner import POOL
 from stator_core.model.tables.table import Table
@@ -58,10 +59,7 @@ ON_ITEMS: Final = (
     "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
 )  # fmt: skip
 # A resource policy for copies of items whose own policies are not known or do not cover them.
-ONLY_ADMINISTRATORS: Final = (
-    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
-    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}'
-)
+ONLY_ADMINISTRATORS: Final = orjson.dumps({"Statement": CLOSED}).decode()
 _OF_ITEMS: Final = frozenset((context.LEADING_KEYS, context.ATTRIBUTES))
 _OF_SCHEMA: Final = _OF_ITEMS | {context.FULL_TABLE_SCAN}
 
