@@ -101,7 +101,7 @@ class MeasuredWorld(Simulator):
         send = self.network.streams.send
 
         def counted(end, piece) -> None:
-            self.record_sent(piece or b"")
+            self.messages += 1
             send(end, piece)
 
         self.network.streams.send = counted
@@ -110,9 +110,6 @@ class MeasuredWorld(Simulator):
         """No trace is kept: it would count as the nodes' time."""
 
     record_callback = record
-
-    def record_sent(self, _piece: bytes) -> None:
-        self.messages += 1
 
     def in_thread(self, loop: NodeLoop, _executor, work, *arguments) -> asyncio.Future:
         """`run_in_executor` for long work, which shares the interpreter with its loop."""
@@ -141,10 +138,8 @@ class MeasuredWorld(Simulator):
 class LargePool:
     """Pods n1, n2, … with empty tables, gateways g1, g2, …, and two supervisors."""
 
-    def __init__(
-        self, size: Size, world: MeasuredWorld | None = None, placement: Placement | None = None
-    ) -> None:
-        self.size, self.world = size, world or MeasuredWorld(1)
+    def __init__(self, size: Size) -> None:
+        self.size, self.world = size, MeasuredWorld(1)
         self.gateways: dict[str, Gateway] = {}  # those that serve
         self.supervisors = {}  # those that have led
         self._pool_key = PoolKey()
@@ -158,7 +153,7 @@ class LargePool:
             make_table(f"table{number}", number, attribute_definitions=(HASH, RANGE))
             for number in range(1, size.tables + 1)
         ]
-        self._store_partitions(placement or self._even_placement())
+        self._store_partitions(self._even_placement())
 
     def start(self) -> None:
         """Until all serve and rest. The first elections are not followed by seconds awake."""
