@@ -6,7 +6,7 @@ Prints progress, each failing seed with its reason, and how to repeat it; exits 
 failed. Ends early after `--seconds`, and says how many seeds it has run by then.
 
 Each run proves what the whole product's simulation cannot, such as a crash at every step, a restore
-that is exact to the timestamp, or service while a disk still hangs. They have fixed tables and
+that is exact to the timestamp, or service while a link is still cut. They have fixed tables and
 small items, and clocks drift 2 % at most. Lease bugs seldom show, so `tests/core/raft` covers them.
 """
 
@@ -28,7 +28,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from simulation import cluster_run, cluster_world, index_run
 from simulation.control import control_run
 from simulation.features import archive_run, cache_run
-from simulation.gray_failures import hanging_disk_run, link_run, witness_run
+from simulation.gray_failures import link_run, witness_run
 from simulation.regions import region_run, strong_run
 from simulation.transactions import transaction_run
 
@@ -42,7 +42,6 @@ RUNS = {
     "strong": strong_run.run,
     "cache": cache_run.run,
     "links": link_run.run,
-    "disks": hanging_disk_run.run,
     "witnesses": witness_run.run,
 }
 SAY_SECONDS = 10.0

@@ -35,11 +35,14 @@ async def put(cluster):
             return await cluster.execute("PutItem", TableName="Music", Item=ITEM)
 
 
-def test_a_leader_whose_disk_hangs_costs_less_than_five_seconds_and_recovers():
+@pytest.mark.parametrize("is_quiet", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_a_leader_whose_disk_hangs_costs_less_than_five_seconds_and_recovers(is_quiet):
     async def run():
-        async with SmallCluster(settings=Settings()) as cluster:
+        async with SmallCluster(nodes=3 + is_quiet, settings=Settings()) as cluster:
             await cluster.create_table()
+            await asyncio.sleep(6 if is_quiet else 0)
             pod = cluster.leader()
+            assert pod.partitions[1].raft.quiesced == is_quiet
             syncs = SlowSyncs(pod)
 
             async with asyncio.timeout(5):
