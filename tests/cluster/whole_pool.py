@@ -28,7 +28,6 @@ from support.blackbox import REGION, Stator, free_port
 from support.history_clients import Boto3ApiClient, GrpcApiClient
 from support.history_load import judged_load
 from support.linked_regions import regions_flag
-from support.table_bodies import create_body
 
 PAUSE_SECONDS = 0.1
 
@@ -209,18 +208,6 @@ def new_users(api, pause=PAUSE_SECONDS):
             yield from (each["UserName"] for each in page["Users"])
 
     return ControlLoad(lambda name: api.once("iam:CreateUser", UserName=name), names, pause)
-
-
-def new_tables(api, pause):
-    def create_one(name):
-        api.once("CreateTable", **create_body(TableName=name))
-
-    def names():
-        page = api("ListTables")
-        assert "LastEvaluatedTableName" not in page
-        return page["TableNames"]
-
-    return ControlLoad(create_one, names, pause)
 
 
 def held_by(node, encryption_key=None):

@@ -173,22 +173,6 @@ class Replicated(Deployment):
 
         self.steer(wanted)
 
-    @contextlib.contextmanager
-    def led_only_from(self, zone):
-        """Keep all leaders in one zone: the others are drained, and their replicas cannot go."""
-        node, others = self.node_of(zone), [self.node_of(each) for each in ZONES if each != zone]
-
-        def look():
-            partitions = self.steering.wait_until_whole()["partitions"]
-            return all(each["leader"] == node for each in partitions) or None
-
-        for each in others:
-            self.steering.ask("drain", each)
-        wait_for(look, f"{zone} leads everything", HEAL_SECONDS)
-        yield
-        for each in others:
-            self.steering.ask("drain", each, "--cancel")
-
     def replace_disk(self, zone):
         """A zone begins anew with an empty folder, and is sent a snapshot of every partition."""
         lost = self.node_of(zone)

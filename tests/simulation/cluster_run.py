@@ -14,8 +14,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-import orjson
-
 from simulation import cluster_checks
 from simulation.cluster_world import CONSOLE, ClusterWorld, Gateway, Shape
 from simulation.commands import Commands
@@ -388,8 +386,3 @@ def ending(world: Simulator) -> Iterator[None]:
         raise SimulationFailed(f"seed {world.seed}: {error}") from error
     finally:
         world.end()
-
-
-def to_json(report: Report) -> bytes:
-    """A report as a line."""
-    return orjson.dumps(report)

@@ -425,10 +425,6 @@ def test_an_error_that_this_version_does_not_know_is_an_internal_one(name: str) 
     assert error.message == "text"
 
 
-def test_an_error_begins_with_its_name_for_gateways_up_to_0_4_0() -> None:
-    assert refusal(ServiceUnavailable("text")).startswith(b'{"name":')
-
-
 def aged(milliseconds: int) -> Answer:
     return Answer(Status.UNAVAILABLE, b'{"age":%d}' % milliseconds)
 
