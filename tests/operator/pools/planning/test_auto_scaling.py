@@ -9,9 +9,7 @@ from random import Random
 
 import pytest
 
-from pool_data import COPIES
 from pool_plans import reasons
-from pool_world import PoolWorld
 from samples.sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from scaling_world import BEGIN, DAY, HOUR, MINUTE, ScalingWorld, scaling
 from stator_operator.pools.observation import ObservedPool
@@ -301,47 +299,6 @@ def test_a_pod_without_room_gets_no_other_volume_and_leaves_though_replicas_lack
             replace(c, departure=mark.departure) if c.name == mark.name else c for c in seen.claims
         )
         seen = replace(seen, claims=tuple(claims))
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("seed", range(12))
-def test_whatever_goes_wrong_amid_decisions_no_data_is_lost(seed: int) -> None:
-    """The world asserts that, action by action. Load comes and goes, and operators are killed."""
-    random = Random(seed)
-    volume = {"size": "10Gi", "whenScaled": random.choice(("Retain", "Delete"))}
-    bounds = scaling(1, 3, scaleOutAfterSeconds=10, scaleInAfterSeconds=30)
-    pool = a_pool(autoScaling=bounds, volume=volume)
-    world, memory = PoolWorld(pool, random), Memory()
-    record, sizes = ScalingRecord(dict.fromkeys(pool.zones, 1)), set()
-    for number in range(130):
-        is_calm = number > 60
-        seen = world.observed(is_calm or random.random() < 0.9)
-        cores = 0.5 if number % 30 < 8 and not is_calm else 0.0
-        seen = replace(
-            seen, nodes=seen.nodes and tuple(replace(n, cores=cores) for n in seen.nodes)
-        )
-        world.pool = replace(pool, pods_by_zone=record.pods)
-        actions = plan(world.pool, seen).actions
-        if not is_calm and random.random() < 0.1:
-            actions, memory = actions[: random.randint(0, len(actions))], Memory()
-        else:
-            scaled = scale(pool, seen, record, memory, BEGIN + 30.0 * number)
-            last = scaled.record.last and replace(scaled.record.last, is_announced=True)
-            record, memory = replace(scaled.record, last=last), scaled.memory
-        for action in actions:
-            world.carry_out(action)
-        sizes.add(len(world.pods))
-        if is_calm:
-            world.go_well()
-            world.everything()
-        elif random.random() < 0.15:
-            world.go_wrong()
-        for _ in range(random.randint(10, 40)):
-            world.step()
-
-    assert max(sizes) > 3
-    assert (len(world.pods), world.observed().lacking) == (3, 0)
-    assert all(len(world.data.kept(each)) == COPIES for each in world.data.members)
 
 
 def test_only_the_added_pods_that_have_not_started_are_taken_back() -> None:

@@ -5,12 +5,18 @@ prints its story. `STATOR_PLANNER_SEEDS=1000` tries more seeds.
 """
 
 import os
+from dataclasses import replace
 from random import Random
 
 import pytest
 
 from model.cluster import CRASHING_IMAGE, Machine
+from model.meddled_pool import MeddledPool
 from model.operated_pool import ZONES, OperatedPool
+from scaling_world import BEGIN, scaling
+from stator_operator.pools.observation import Departure
+from stator_operator.pools.planning.auto_scaling import Memory, scale
+from stator_operator.pools.planning.scaling_record import ScalingRecord
 
 SEEDS = range(int(os.environ.get("STATOR_PLANNER_SEEDS", "30")))
 LOCAL = {"size": "10Gi", "storageClassName": "local"}
@@ -122,6 +128,82 @@ def test_a_right_spec_leads_to_a_healthy_pool_after_any_mistakes_and_faults(seed
     world.cluster.machines.append(Machine(random.choice(ZONES), is_full=True))
     world.change(**random.choice(right), suspend=False)
     world.arrive()
+
+
+def be_unlucky(world, random):
+    cluster = world.cluster
+    if random.random() < 0.7 or not cluster.volumes:
+        world.meddle()
+    elif world.replicas.fewest_copies(world.sound()) == 3:
+        name, volume = random.choice(list(cluster.volumes.items()))
+        if random.random() < 0.5:
+            world.say("the claim is deleted:", name)
+            cluster.delete(cluster.claims[name])
+        else:
+            world.say("the machine is lost:", name)
+            lose(world, volume.machine, is_node_deleted=True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", SEEDS)
+def test_it_arrives_and_loses_nothing_while_pods_stall_and_people_meddle(seed):
+    random = Random(seed)
+    world = MeddledPool(random, 3, podsPerZone=random.randint(1, 3), volume=LOCAL)
+    world.arrive()
+    for size in (20, 30, 40, 50):
+        volume = {"size": f"{size}Gi", "whenScaled": random.choice(("Retain", "Delete"))}
+        world.change(
+            podsPerZone=random.randint(1, 3),
+            image=f"stator:{random.randint(1, 3)}",
+            volume=LOCAL | volume,
+            suspend=random.random() < 0.2,
+        )
+        for _ in range(random.choice((3, 12, 24))):
+            is_whole_look = random.random() < 0.5
+            world.round(interruptions=0 if is_whole_look else 0.4)
+            if is_whole_look and random.random() < 0.3:
+                world.evict()
+            if random.random() < 0.3:
+                be_unlucky(world, random)
+        if random.random() < 0.5:
+            world.stop_meddling()
+    world.stop_meddling()
+    world.change(suspend=False)
+    world.arrive()
+
+    assert {claim.departure for claim in world.seen.claims} <= {Departure.NONE, Departure.EMPTY}
+    assert {found.volume_size for found in world.seen.sets} == {"50Gi"}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", SEEDS[: len(SEEDS) // 3])
+def test_nothing_is_lost_while_load_comes_and_goes_and_the_pool_sizes_itself(seed):
+    random = Random(seed)
+    volume = LOCAL | {"whenScaled": random.choice(("Retain", "Delete"))}
+    bounds = scaling(1, 3, scaleOutAfterSeconds=10, scaleInAfterSeconds=30)
+    world, memory = MeddledPool(random, 3, autoScaling=bounds, volume=volume), Memory()
+    pool, sizes = world.pool, set()
+    record = ScalingRecord(dict.fromkeys(pool.zones, 1))
+    for number in range(200):
+        is_calm = number > 60
+        world.pool = replace(pool, pods_by_zone=record.pods)
+        world.round(interruptions=0 if is_calm else 0.1)
+        cores, nodes = 0.5 if number % 30 < 8 and not is_calm else 0.0, world.seen.nodes
+        seen = replace(world.seen, nodes=nodes and tuple(replace(n, cores=cores) for n in nodes))
+        if not is_calm and random.random() < 0.1:  # The operator is killed.
+            memory = Memory()
+        else:
+            scaled = scale(pool, seen, record, memory, BEGIN + 30.0 * number)
+            last = scaled.record.last and replace(scaled.record.last, is_announced=True)
+            record, memory = replace(scaled.record, last=last), scaled.memory
+        sizes.add(len(world.cluster.pods))
+        if is_calm:
+            world.stop_meddling()
+        elif random.random() < 0.15:
+            be_unlucky(world, random)
+    world.arrive()
+
+    assert max(sizes) > 3 == len(world.cluster.pods)
 
 
 @pytest.mark.long

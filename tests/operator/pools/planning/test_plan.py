@@ -1,98 +1,19 @@
-"""The planner of a pool: what it promises, in a world where things go wrong and it is killed."""
+"""The planner of a pool: single plans. `test_no_dead_end.py` lets things go wrong."""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from random import Random
 
 import pytest
-from hypothesis import example, given
-from hypothesis import strategies as st
 
-from pool_data import COPIES
 from pool_plans import applied_sets, kinds, reasons
-from pool_world import PoolWorld
 from samples.sample_pool import a_pool, observed, with_pod
 from samples.sample_regions import REGION
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.objects.services import region_service
-from stator_operator.pools.observation import Departure, ObservedPolicy, ObservedPool
+from stator_operator.pools.observation import ObservedPolicy, ObservedPool
 from stator_operator.pools.planning.actions import Apply, Delete, Reason
 from stator_operator.pools.planning.plan import plan
-from stator_operator.resources.storage_pool import Pool
-
-ROUNDS = 60
-
-
-@pytest.mark.long
-@given(st.integers(0, 2**32))
-@example(774648607)  # A volume with data was taken for the one that its pod had before.
-@example(533151343)  # A claim that was deleted and a lost volume before it waited for each other.
-@example(1835)  # A node lost its volume and its pod, so only the supervisor replaces it.
-def test_whatever_goes_wrong_it_arrives_and_loses_nothing(seed: int) -> None:
-    """The promises themselves are asserted by the world, action by action and step by step."""
-    random = Random(seed)
-    pool = a_pool(podsPerZone=random.randint(1, 3))
-    world = PoolWorld(pool, random)
-    for number in range(ROUNDS):
-        if number in (12, 24, 36, 48):
-            pool = world.pool = changed(number, random)
-        is_answered = random.random() < 0.9
-        seen = world.observed(is_answered)
-        actions = plan(pool, seen).actions
-        killed_after = random.randint(0, len(actions)) if random.random() < 0.3 else len(actions)
-        for action in actions[:killed_after]:
-            world.carry_out(action)
-        if is_answered and killed_after == len(actions) and random.random() < 0.3:
-            world.evict()
-        if random.random() < 0.3:
-            world.go_wrong()
-        for _ in range(random.randint(0, 12)):
-            world.step()
-    world.go_well()
-    pool = world.pool = replace(pool, is_suspended=False)
-    arrive(pool, world)
-
-    end = world.observed()
-    assert kinds(pool, end) == []
-    assert len(end.pods) == len(pool.zones) * pool.pods_per_zone
-    assert all(each.is_ready and each.is_updated for each in end.pods)
-    assert end.lacking == 0
-    assert all(each.departure in (Departure.NONE, Departure.EMPTY) for each in end.claims)
-    assert pool.keeps_volumes or len(end.claims) == len(end.pods)
-    assert {each.size for each in end.claims} == {pool.volume_size}
-    assert {each.volume_size for each in end.sets} == {pool.volume_size}
-    assert all(len(world.data.kept(each)) == COPIES for each in world.data.members)
-    heard = [each for each in end.nodes or () if each.is_heard]
-    assert not any(each.is_draining for each in heard)
-
-
-def changed(number: int, random: Random) -> Pool:
-    """What somebody wants from now on."""
-    return a_pool(
-        podsPerZone=random.randint(1, 3),
-        image=f"stator:{random.randint(1, 3)}",
-        volume={
-            "size": f"{10 + number}Gi",
-            "whenScaled": random.choice(("Retain", "Delete")),
-        },
-        suspend=random.random() < 0.2,
-    )
-
-
-def arrive(pool: Pool, world: PoolWorld) -> None:
-    """Plan and carry out until nothing is left to do, and nothing comes up any more."""
-    rests = 0
-    for _ in range(150):
-        decided = plan(pool, world.observed())
-        for action in decided.actions:
-            world.carry_out(action)
-        world.everything()
-        rested = not decided.waiting and all(isinstance(each, Apply) for each in decided.actions)
-        rests = rests + 1 if rested else 0
-        if rests == 3:
-            return
-    raise AssertionError(f"it never comes to rest: {decided.waiting} {decided.actions}")
 
 
 def test_a_new_pool_gets_all_its_objects_at_once() -> None:
