@@ -49,7 +49,6 @@ class PolicyRequest:
     resource: ResourceArn
     expected: str | None = None
     document: str = ""
-    is_confirmed: bool = False
 
     def get(self, table: Table) -> dict[str, Any]:
         if (present := self._present(table)) is None:
@@ -164,9 +163,7 @@ def policies_with_room(table: Table, now: float) -> list[ResourcePolicy]:
 def parse_put(body: dict[str, Any]) -> PolicyRequest:
     resource = _resource(body, PUT_SHAPE)
     document = policy_of(body["Policy"]) or ""
-    return PolicyRequest(
-        resource, body.get("ExpectedRevisionId"), document, body.get(CONFIRM, False)
-    )
+    return PolicyRequest(resource, body.get("ExpectedRevisionId"), document)
 
 
 def parse_get(body: dict[str, Any]) -> PolicyRequest:
