@@ -10,6 +10,7 @@ import ast
 import collections
 import gc
 import re
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from types import CodeType, FunctionType
@@ -90,7 +91,9 @@ class LoadedSource:
             code = codes.get((old_code.co_qualname, old_code.co_firstlineno))
             # A closure that was made at the import cannot get code that needs other variables.
             if code is not None and code.co_freevars == old_code.co_freevars:
-                function.__code__ = code
+                # Python warns if the mutant has taken a generator's only `yield`.
+                with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+                    function.__code__ = code
 
 
 def _codes_in(code: CodeType) -> Iterator[CodeType]:
