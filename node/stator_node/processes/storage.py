@@ -329,7 +329,7 @@ async def _serve_until(
     machine.part(process.settle)()
     role.add_metrics(lambda: storage_families(node.requests.summary()))
     health.problems, health.unready_with = node.host.problems, UNREADY_WITH
-    health.volume = partial(_volume_facts, links.hello)
+    health.volume = partial(_volume_facts, links.hello, role)
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.register({OperationCode.FIGURES: partial(metrics.answer, Tasks(), told)})
@@ -413,12 +413,15 @@ async def _has_working_disk(node: Node) -> bool:
     return synced.is_set() or node.failed
 
 
-def _volume_facts(hello: Hello) -> Members:
+def _volume_facts(hello: Hello, role: StorageRole) -> Members:
+    seal, is_accepted = role.volume_seal()
     return {
         "cluster_id": hello.cluster_id,
         "pod": machine.host_name(),
         "incarnation": hello.incarnation.name,
         "is_provisional": hello.incarnation.is_provisional,
+        "seal": seal,
+        "is_accepted": is_accepted,
     }
 
 

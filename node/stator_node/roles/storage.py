@@ -27,6 +27,8 @@ class StorageRole(Role):
         super().__init__(node.host.problems)
         self.node = node
         self.on_succeeded: Callable[[str], None] = lambda _: None  # See `Seeds.on_succeeded`.
+        # The recovery that has sealed the whole volume, if any, and whether it is accepted.
+        self.volume_seal: Callable[[], tuple[str, bool]] = lambda: ("", False)
         self.objects = objects
         self.folder = folder
         self.regions = regions

@@ -2,19 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Final
 
-from stator_core.features.quorum_recovery.recovery import REMOVABLE
 from stator_core.json_types import Members
-from stator_core.problems import Cause
 from stator_operator.pools.generations import leading_number
 from stator_operator.pools.observation import ObservedClaim, ObservedNode, ObservedPod, ObservedPool
 from stator_operator.resources.storage_pool import Pool
-
-_SEALED_FOR: Final = re.compile(r"recovery (\S+) ")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,11 +22,7 @@ class PodWord:
 
     @classmethod
     def from_json(cls, told: Members) -> PodWord:
-        sealed = Cause.VOLUME_SEALED.value
-        details = [problem["detail"] for problem in told["problems"] if problem["cause"] == sealed]
-        found = _SEALED_FOR.match(details[0]) if details else None
-        seal, is_accepted = (found[1], details[0].endswith(REMOVABLE)) if found else ("", False)
-        return cls(told["incarnation"], told["is_provisional"], seal, is_accepted)
+        return cls(told["incarnation"], told["is_provisional"], told["seal"], told["is_accepted"])
 
     @property
     def may_have_served(self) -> bool:

@@ -12,7 +12,6 @@ from fake_api import FakeApi, refusal
 from fake_cluster import NOON, Operators, pool_body, settle
 from model.objects import delete, key_of
 from stator_core.engine.system_partition.birth import new_incarnation, successor_of
-from stator_core.features.quorum_recovery.recovery import REMOVABLE
 from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.kubernetes.kinds import is_ending
@@ -263,8 +262,7 @@ class RecoveredPool:
     def _problems(self, volume):
         problems = [{"cause": "VolumeRewound", "detail": "it is old"}] * volume.is_rewound
         if volume.seal:
-            detail = f"recovery {volume.seal} reads it. {REMOVABLE * volume.is_accepted}"
-            problems.append({"cause": "VolumeSealed", "detail": detail})
+            problems.append({"cause": "VolumeSealed", "detail": "a recovery reads it"})
         return problems
 
     def _leading(self):
@@ -319,6 +317,8 @@ class RecoveredPool:
                 "pod": address.host,
                 "incarnation": volume.incarnation,
                 "is_provisional": volume.incarnation > self.served,
+                "seal": volume.seal,
+                "is_accepted": volume.is_accepted,
                 "problems": self._problems(volume),
             }
         self.writes += path.startswith(("/v1/nodes/", "/v1/deletions"))

@@ -73,6 +73,7 @@ def test_a_sealed_pod_names_its_plan_and_only_the_serving_copy_has_an_incarnatio
         assert word_of(pool.holders("Music")[-1]) == PodWord(seen.incarnation)
         await pool.wish(plan_id, "ACCEPT")
         assert (await observed(pool))[1] == ["ACCEPTED"]
+        assert word_of(survivor) == PodWord(born, seal=plan_id, is_accepted=True)
 
     follow(story, POOL)
 

@@ -21,7 +21,6 @@ from stator_core.records import Record
 
 ENDED_KEPT: Final = 8
 PLAN_ID_DIGITS: Final = 12
-REMOVABLE: Final = "It can be removed."  # ends a sealed node's problem, where the operator reads it
 
 
 class Scope(StrEnum):

@@ -5,7 +5,7 @@
     GET  /ready     200 while it serves, has caught up with its peers, and is not asked to go;
                     503 and the problem while a storage pod has one that makes it unready
     GET  /v1/problems   those problems as JSON, for the operator, since no supervisor may be leading
-    GET  /v1/node   a storage pod's name, cluster, incarnation and all its problems, likewise
+    GET  /v1/node   a storage pod's name, cluster, incarnation, seal and all its problems, likewise
     GET  /metrics   its metrics, as Prometheus reads them, once it serves
     POST /drain     from the pod itself only: 200 when everything has been handed over
 

@@ -82,7 +82,8 @@ class QuorumRecovery(Feature):
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.quorum_recovery.source.requests import RecoveryRequests
 
-        role.on_succeeded = RecoveryRequests(role.node, role.objects).note_successor
+        requests = RecoveryRequests(role.node, role.objects)
+        role.on_succeeded, role.volume_seal = requests.note_successor, requests.volume_seal
         self.find(Backups).tasks.register(*self._load_work(role.node.view))
 
 

@@ -53,6 +53,7 @@ class RecoveryRequests:
         self._objects = objects
         self._now = node.host.clock.monotonic
         self._seals = RecoverySeals(node.host)
+        self.volume_seal = self._seals.volume_seal
         self._replicas = Replicas(node)
         self._tasks = Tasks()
         self._reached_at: dict[str, float] = {}

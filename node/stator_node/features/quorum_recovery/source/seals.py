@@ -45,6 +45,15 @@ class RecoverySeals:
     def holds(self, state: PartitionState | None) -> bool:
         return any(stored.holds(state) for stored in self.recoveries.values())
 
+    def volume_seal(self) -> tuple[str, bool]:
+        """Return the plan that has sealed the whole volume, if any, and whether it is accepted."""
+        last = self._of_volume()
+        return ("", False) if last is None else (last.plan_id, last.seal is Seal.ACCEPTED)
+
+    def _of_volume(self) -> Recovery | None:
+        whole = [stored for stored in self.recoveries.values() if stored.holds(None)]
+        return whole[-1] if whole else None
+
     def open_ids(self) -> list[str]:
         return [stored.plan_id for stored in self.recoveries.values() if not stored.has_ended]
 
@@ -97,12 +106,10 @@ class RecoverySeals:
         self._report_problem()
 
     def _report_problem(self) -> None:
-        whole = [stored for stored in self.recoveries.values() if stored.holds(None)]
-        if not whole:
+        if (last := self._of_volume()) is None:
             self._host.problems.clear(Cause.VOLUME_SEALED)
             return
-        last = whole[-1]
         is_accepted = last.seal is Seal.ACCEPTED
-        then = recovery.REMOVABLE if is_accepted else "Keep it until the result is accepted."
+        then = "It can be removed." if is_accepted else "Keep it until the result is accepted."
         detail = f"recovery {last.plan_id} has sealed this volume, so it serves nothing. {then}"
         self._host.problems.set(Cause.VOLUME_SEALED, detail)
