@@ -16,7 +16,7 @@ from cluster.features.test_strong_tables import REGIONS, make_strong_table
 from cluster.recoveries import Recover, stator
 from cluster.zoned_pool import Api, key_file, until
 from cluster.zones import ZONES, Zones
-from simulation.quorum_recovery.recovery_world import INDEX, STREAM, item_of
+from simulation.product.stories import INDEX, STREAM, item_of
 from stator_core.model.formats.transaction_format import KINDS
 from stator_core.times import time_text
 from stator_node.engine.storage.rocksdb import RocksItemStore

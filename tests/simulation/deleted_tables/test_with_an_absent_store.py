@@ -6,8 +6,7 @@ import pytest
 
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.outside import BUCKET
-from simulation.product.stories import KEYS
-from simulation.quorum_recovery.recovery_world import STREAM, item_of
+from simulation.product.stories import KEYS, STREAM, item_of
 
 pytestmark = pytest.mark.long
 

@@ -9,11 +9,12 @@ from simulation.product.client import Failed
 from simulation.product.stories import (
     DEFINED,
     DEFINITION,
+    INDEX,
     INDEXED,
     KEYS,
     SMALL_STEPS,
+    item_of,
 )
-from simulation.quorum_recovery.recovery_world import INDEX, item_of
 from support.access.access_policies import deny, document
 from support.table_bodies import attributes, index, keys
 

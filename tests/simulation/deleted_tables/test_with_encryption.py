@@ -7,8 +7,7 @@ import pytest
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Refused
 from simulation.product.outside import TABLE_KEY
-from simulation.product.stories import DEFINITION, INDEXED, KEYS
-from simulation.quorum_recovery.recovery_world import INDEX, item_of
+from simulation.product.stories import DEFINITION, INDEX, INDEXED, KEYS, item_of
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.tables import TableRules, even_ranges
 

@@ -6,8 +6,7 @@ import pytest
 
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.steps.regions import updates
-from simulation.product.stories import DEFINITION
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import DEFINITION, item_of
 
 pytestmark = pytest.mark.long
 

@@ -7,8 +7,7 @@ import pytest
 from simulation.deleted_tables.keeping_pool import follow, in_both
 from simulation.product.client import Refused
 from simulation.product.deployment import CACHE_PORT
-from simulation.product.stories import INDEXED, KEYS
-from simulation.quorum_recovery.recovery_world import STREAM
+from simulation.product.stories import INDEXED, KEYS, STREAM
 from support.vectors import keys_of, search, vector, vector_index
 
 pytestmark = pytest.mark.long

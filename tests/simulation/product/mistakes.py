@@ -13,8 +13,7 @@ from simulation.product import limits
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
 from simulation.product.steps.regions import cut_off, updates
-from simulation.product.stories import INDEXED, KEYS, SMALL_STEPS, Pool
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import INDEXED, KEYS, SMALL_STEPS, Pool, item_of
 
 UNDELETED, SPARED = "the table is deleted and undeleted", "the table is not deleted"
 MISTAKE_SECONDS = 20

@@ -13,7 +13,6 @@ from simulation.product.plan import Plan
 from simulation.product.run import Run, outcome_of, undisturbed
 from simulation.product.steps.kinds import Scene
 from simulation.product.steps.tables import unfinished
-from simulation.quorum_recovery.recovery_world import INDEX, item_of
 
 also = partial(pytest.param, marks=pytest.mark.thorough)
 
@@ -24,8 +23,18 @@ DEFINITION = {
     "AttributeDefinitions": DEFINED[:1],
     "BillingMode": "PAY_PER_REQUEST",
 }
+INDEX = {
+    "IndexName": "by-g",
+    "KeySchema": [{"AttributeName": "g", "KeyType": "HASH"}],
+    "Projection": {"ProjectionType": "ALL"},
+}
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
 INDEXED = {"AttributeDefinitions": DEFINED, "GlobalSecondaryIndexes": [INDEX]}
 SMALL_STEPS = {"feed_batch_entries": 2, "job_step_bytes": 100, "slice_bytes": 500}
+
+
+def item_of(key):
+    return {"pk": {"S": key}, "g": {"S": key}}
 
 
 class Plain(Scene):

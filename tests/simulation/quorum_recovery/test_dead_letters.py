@@ -8,9 +8,9 @@ import pytest
 
 from simulation.product.client import AccessKey, NotDone, Refused, Unknown
 from simulation.product.outside import FUNCTIONS, TABLE_KEY
+from simulation.product.stories import STREAM, item_of
 from simulation.quorum_recovery import losing
 from simulation.quorum_recovery.losing import POOL
-from simulation.quorum_recovery.recovery_world import STREAM, item_of
 from stator_core.features.triggers import dead_letters
 
 pytestmark = pytest.mark.long

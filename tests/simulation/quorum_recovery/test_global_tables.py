@@ -10,9 +10,8 @@ from simulation.product.client import AccessKey, Refused
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
 from simulation.product.steps.regions import updates
-from simulation.product.stories import DEFINITION, KEYS
+from simulation.product.stories import DEFINITION, KEYS, item_of
 from simulation.quorum_recovery.losing import POOL, TABLES, LosingPool, both_scopes
-from simulation.quorum_recovery.recovery_world import item_of
 from stator_core.errors import ServiceUnavailable
 from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.global_tables.internal_operations import RECEIVE

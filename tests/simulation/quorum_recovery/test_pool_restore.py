@@ -4,10 +4,9 @@ import asyncio
 
 import pytest
 
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, item_of
 from simulation.quorum_recovery import losing
 from simulation.quorum_recovery.losing import POOL, both_scopes
-from simulation.quorum_recovery.recovery_world import item_of
 from stator_node.engine.object_store.bucket import StoreFailed
 from support.access.access_policies import deny, document
 

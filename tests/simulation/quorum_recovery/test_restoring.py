@@ -4,10 +4,9 @@ import asyncio
 
 import pytest
 
-from simulation.product.stories import INDEXED, KEYS, SYSTEM
+from simulation.product.stories import INDEXED, KEYS, STREAM, SYSTEM, item_of
 from simulation.quorum_recovery import losing
 from simulation.quorum_recovery.losing import POOL, TABLES, both_scopes, data_of, replica_of
-from simulation.quorum_recovery.recovery_world import STREAM, item_of
 
 pytestmark = pytest.mark.long
 follow = losing.follow

@@ -5,10 +5,9 @@ import asyncio
 import pytest
 
 from simulation.product.client import Refused
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, item_of
 from simulation.quorum_recovery import losing
 from simulation.quorum_recovery.losing import POOL
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 follow, lone_survivor = losing.follow, losing.lone_survivor

@@ -6,10 +6,9 @@ import pytest
 
 from simulation.product.client import Refused
 from simulation.product.outside import FUNCTIONS
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, STREAM, item_of
 from simulation.quorum_recovery import losing
 from simulation.quorum_recovery.losing import POOL, both_scopes
-from simulation.quorum_recovery.recovery_world import STREAM, item_of
 from stator_core.features.triggers import dead_letters
 
 pytestmark = pytest.mark.long

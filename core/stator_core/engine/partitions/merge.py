@@ -15,8 +15,7 @@ while both have leaders. It holds because:
   grow, so such a report stays true however old it is.
 
 What would break it: thawing on a timeout. A delayed MERGE could still apply, and both partitions
-would take writes for the same keys. The functions below check every condition, and
-`tests/simulation/merge_model.py` shows what goes wrong without each.
+would take writes for the same keys. The functions below check every condition.
 
 `changes.py` calls these functions to apply an entry, and a leader calls them to check one before it
 proposes it.

@@ -11,8 +11,7 @@ from simulation.product.judge import endings
 from simulation.product.judge.copies import NotYet
 from simulation.product.plan import Plan
 from simulation.product.run import outcome_of, undisturbed
-from simulation.product.stories import DEFINITION, Pool
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import DEFINITION, Pool, item_of
 from stator_core.problems import Cause
 from stator_node.engine.cluster_client.reports import NodeView
 from stator_node.engine.cluster_client.view import MARK

@@ -10,8 +10,7 @@ import pytest
 from simulation.deleted_tables import keeping_pool
 from simulation.product import stories
 from simulation.product.client import Refused
-from simulation.product.stories import INDEXED, KEYS, SYSTEM, transact
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import INDEXED, KEYS, SYSTEM, item_of, transact
 from stator_node.engine.supervisor.supervisor import Supervisor
 
 pytestmark = pytest.mark.long

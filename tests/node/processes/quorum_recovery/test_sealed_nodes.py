@@ -6,7 +6,7 @@ from cluster.lost_parts import test_lost_quorum as losing
 from cluster.lost_parts.test_lost_quorum import LOST, MUSIC, SURVIVOR
 from cluster.recoveries import Recover
 from cluster.zoned_pool import Api, until
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import item_of
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
 start_zones = losing.start_zones

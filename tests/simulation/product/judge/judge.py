@@ -19,6 +19,8 @@ A new clause is one function in the `CLAUSES` of `copies.py` or `endings.py`.
   is of a strong table, each value need only have been written once.
 - Vector indexes, triggers and Kinesis destinations that are removed before the end are not
   compared.
+- A deleted table's stream may get one late record of an item whose lock a fault has held.
+- A deleted table without its key may wait for `stator purge`.
 - The archive is not searched for leftovers after the loss of a pool or a table.
 
 It does not check whether a throttle or a failed condition was right.

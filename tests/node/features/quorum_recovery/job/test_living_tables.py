@@ -2,9 +2,8 @@
 
 import pytest
 
-from simulation.product.stories import INDEXED, KEYS
+from simulation.product.stories import INDEXED, KEYS, item_of
 from simulation.quorum_recovery.losing import TABLES
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 

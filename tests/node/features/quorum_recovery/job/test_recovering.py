@@ -5,9 +5,8 @@ import asyncio
 import pytest
 
 from simulation.product.client import Refused
-from simulation.product.stories import INDEXED, KEYS
+from simulation.product.stories import INDEXED, KEYS, item_of
 from simulation.quorum_recovery.losing import POOL, TABLES
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 

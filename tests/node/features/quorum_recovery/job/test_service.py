@@ -7,9 +7,8 @@ import itertools
 import pytest
 
 from simulation.product.client import NotDone, Refused, Unknown
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, STREAM, item_of
 from simulation.quorum_recovery.losing import TABLES, both_scopes
-from simulation.quorum_recovery.recovery_world import STREAM, item_of
 
 pytestmark = pytest.mark.long
 

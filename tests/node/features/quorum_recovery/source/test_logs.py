@@ -4,9 +4,8 @@ import asyncio
 
 import pytest
 
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, item_of
 from simulation.quorum_recovery.losing import POOL, data_of, replica_of
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 

@@ -5,9 +5,8 @@ import asyncio
 import pytest
 
 from simulation.product.client import Failed
-from simulation.product.stories import KEYS
+from simulation.product.stories import KEYS, item_of
 from simulation.quorum_recovery.losing import POOL
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 

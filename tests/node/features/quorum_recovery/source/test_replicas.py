@@ -4,9 +4,8 @@ import asyncio
 
 import pytest
 
-from simulation.product.stories import KEYS, begin_copy
+from simulation.product.stories import KEYS, begin_copy, item_of
 from simulation.quorum_recovery.losing import POOL, TABLES
-from simulation.quorum_recovery.recovery_world import item_of
 
 pytestmark = pytest.mark.long
 

@@ -6,9 +6,8 @@ import itertools
 import pytest
 
 from simulation.product.client import Failed
-from simulation.product.stories import INDEXED, KEYS
+from simulation.product.stories import INDEXED, KEYS, item_of
 from simulation.quorum_recovery.losing import POOL, TABLES, both_scopes, data_of, replica_of
-from simulation.quorum_recovery.recovery_world import item_of
 from stator_core.problems import Cause
 
 pytestmark = pytest.mark.long

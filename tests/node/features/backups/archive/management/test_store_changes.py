@@ -6,8 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from simulation.product.steps.cluster import skip_time
-from simulation.product.stories import KEYS, also, follow  # noqa: F401
-from simulation.quorum_recovery.recovery_world import item_of
+from simulation.product.stories import KEYS, also, follow, item_of  # noqa: F401
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
 from stator_core.features.backups.archive.timelines import Moment
 from stator_node.engine.object_store.store import OpenStore
