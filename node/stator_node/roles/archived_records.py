@@ -35,6 +35,8 @@ class ArchivedRecords:
     # Set for records that grant access. It takes those of the instant and later ones, and returns
     # the first without what the later have taken away.
     with_revocations: Callable[[ByName, ByName], ByName] | None = None
+    # Set for those too: the keys of the tables' tags on which access may depend, or `ANY_TAG`.
+    tags_read: Callable[[ByName], set[str]] | None = None
     # Set for records that guard items, which are then restored no later than these are known.
     # It takes a function to call at each change.
     watch: Callable[[Callable[[], None]], None] | None = None

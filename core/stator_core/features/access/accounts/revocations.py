@@ -15,6 +15,7 @@ from typing import Final
 
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import (
+    AccountPolicy,
     Entity,
     FormerName,
     Group,
@@ -35,6 +36,7 @@ from stator_core.model.policies.overlaps import (
     within,
 )
 from stator_core.model.policies.policy import Kind
+from stator_core.model.policies.resource_tags import ANY_TAG, tags_read_by
 
 # The inline policy that has what a holder's own policies cannot say.
 RESTORED: Final = "Restored"
@@ -46,6 +48,19 @@ Link = tuple[type[Group] | type[ManagedPolicy], str]  # what a holder names
 def with_revocations(earlier: Iterable[Entity], later: Iterable[Entity]) -> list[Entity]:
     """Return the entities to restore."""
     return [*_Revocations(Account.of("", earlier), Account.of("", later)).entities()]
+
+
+def tags_read(entities: Iterable[Entity]) -> set[str]:
+    """Return the tags of tables on which access may depend. A role's sessions bring any policy."""
+    texts: list[str] = []
+    for each in entities:
+        if isinstance(each, Role):
+            return {ANY_TAG}
+        if isinstance(each, Holder):
+            texts += each.inline.values()
+        elif isinstance(each, ManagedPolicy | AccountPolicy):
+            texts.append(each.document)
+    return tags_read_by(texts, Kind.IDENTITY)
 
 
 class _Revocations:

@@ -6,7 +6,7 @@ these items, or that it refused last; a time to live never meets items of a time
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -21,6 +21,7 @@ from stator_core.model.policies.overlaps import (
     text_of,
 )
 from stator_core.model.policies.policy import Kind
+from stator_core.model.policies.resource_tags import ANY_TAG, tags_read_by
 from stator_core.model.tables.table import ResourcePolicy, Table
 
 
@@ -44,23 +45,52 @@ def last_of(table: Table, newest: Iterable[Table], others: Iterable[Table]) -> l
 
 
 def with_revocations(table: Table, known: Descriptions) -> Table:
-    """Narrow the policies of a table and its stream, and close either if its tags have changed."""
-    later = [_with_stream_of(table, each) for each in known.later]
-    policies = {each.stream_label: each for each in table.policies}
-    for label in dict.fromkeys((None, table.latest_stream_label)):
-        policy = table.policy_of(label)
+    """Narrow the policies of a table and its stream."""
+    for label, others in _compared(table, known).items():
         own = both = statements_of(table.policy_text(label), Kind.RESOURCE)
-        # A new stream has no old items.
-        others = [known.of_items, *later] if known.of_items and not label else later
         for other in others:
             both = narrowed(both, statements_of(other.policy_text(label), Kind.RESOURCE))
-        if any(_is_retagged(table, other, label) for other in others):
-            both = _closed(both)
-        if both and both != own:
-            policy = policy or ResourcePolicy("", str(int(table.created * 1000)), label)
-            policies[label] = replace(policy, document=text_of(both))
-        elif not both:
-            policies.pop(label, None)
+        if both != own:
+            table = _with_policy(table, label, both)
+    return table
+
+
+def closed_if_retagged(table: Table, known: Descriptions, tags_read: Set[str]) -> Table:
+    """Close a table or its stream if it has had another value of a tag that a policy may read.
+
+    `tags_read` are those of the account's policies. Administrators have none, so only a Deny of
+    the table's own may concern them. Call this after `with_revocations`, which gathers those.
+    """
+    for label, others in _compared(table, known).items():
+        changed = {key for other in others for key in _changed_tags(table, other, label)}
+        texts = (policy.document for each in (table, *others) for policy in each.policies)
+        if changed and (
+            ANY_TAG in tags_read or changed & {*tags_read, *tags_read_by(texts, Kind.RESOURCE)}
+        ):
+            own = statements_of(table.policy_text(label), Kind.RESOURCE)
+            kept = [each for each in own if each != CLOSED]
+            concerns_all = changed & tags_read_by([text_of(denials(kept))], Kind.RESOURCE)
+            table = _with_policy(table, label, [*kept, DENY_EVERYBODY if concerns_all else CLOSED])
+    return table
+
+
+def _compared(table: Table, known: Descriptions) -> dict[str | None, list[Table]]:
+    """Return the descriptions that count for the table (None), and for its stream's label."""
+    later = [_with_stream_of(table, each) for each in known.later]
+    compared: dict[str | None, list[Table]] = {
+        None: [known.of_items, *later] if known.of_items else later
+    }
+    compared.setdefault(table.latest_stream_label, later)  # A new stream has no old items.
+    return compared
+
+
+def _with_policy(table: Table, label: str | None, statements: list[Statement]) -> Table:
+    policies = {each.stream_label: each for each in table.policies}
+    if statements:
+        policy = table.policy_of(label) or ResourcePolicy("", str(int(table.created * 1000)), label)
+        policies[label] = replace(policy, document=text_of(statements))
+    else:
+        policies.pop(label, None)
     return table.changed(policies=tuple(policies.values()))
 
 
@@ -72,20 +102,12 @@ def _with_stream_of(table: Table, other: Table) -> Table:
     return other.changed(latest_stream_label=label, policies=policies_for(other, table.arn, label))
 
 
-def _is_retagged(table: Table, other: Table, label: str | None) -> bool:
+def _changed_tags(table: Table, other: Table, label: str | None) -> set[str]:
     if label is None:
-        return dict(table.tags) != dict(other.tags)
-    return label == other.latest_stream_label and dict(table.stream_tags) != dict(other.stream_tags)
-
-
-def _closed(statements: list[Statement]) -> list[Statement]:
-    """Refuse all whom a tag may concern, since the archive lacks some policies that may read it.
-
-    Administrators have no policies, so only the condition of a Deny here may concern them.
-    """
-    others = [each for each in statements if each != CLOSED]
-    concerns_all = any("Condition" in each for each in denials(others))
-    return [*others, DENY_EVERYBODY if concerns_all else CLOSED]
+        return {key.lower() for key, _ in {*table.tags} ^ {*other.tags}}
+    if label == other.latest_stream_label:
+        return {key.lower() for key, _ in {*table.stream_tags} ^ {*other.stream_tags}}
+    return set()
 
 
 def has_foreign_expiry(table: Table, plan: TablePlan, known: Descriptions) -> bool:

@@ -43,11 +43,12 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.features.access.accounts.operations import perform
 from stator_core.features.access.accounts.references import References
-from stator_core.features.access.accounts.revocations import with_revocations
+from stator_core.features.access.accounts.revocations import tags_read, with_revocations
 from stator_core.features.access.accounts.rules import refused
 from stator_core.json_types import Members
 from stator_core.model.policies.bindings import stored_policy
 from stator_core.model.policies.policy import Policy
+from stator_core.model.policies.resource_tags import ANY_TAG
 from stator_node import maintenance
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.access.accounts.account_cache import AccountCache, Use
@@ -146,9 +147,13 @@ class AccountStore:
         return [*self._refused, *declared.conflicts(self.account, self._declared)]
 
     def archived(self) -> dict[str, Record]:
-        """Return what to archive: what the API made, and the secret if sessions may exist."""
+        """Return what to archive: what the API made, and the secret if sessions may exist.
+
+        Of what is declared, the secret's record has only the tags that it may read.
+        """
         made = {name: self._records[name] for name in self._made}
-        return made | {_SECRET: {"secret": self._secret.hex()}} if made or self._declared else {}
+        secret = {"secret": self._secret.hex(), "declared_tags": self._declared_tags}
+        return made | {_SECRET: secret} if made or self._declared else {}
 
     def watch(self, on_changed: Callable[[], None]) -> None:
         """Have this function, and no earlier one, called when the API or a restore changes it."""
@@ -160,7 +165,7 @@ class AccountStore:
         Its sessions work again, and those begun here end.
         """
         new = {name: each for name, each in archived.items() if name not in self._made}
-        self._records.save(new)
+        self._records.save(new | {_SECRET: {"secret": archived[_SECRET]["secret"]}})
         self._on_changed()
         self._secret = bytes.fromhex(archived[_SECRET]["secret"])
         self._made = _entities(self._records)
@@ -316,6 +321,7 @@ class AccountStore:
         version, made = self._noise(12).hex(), self._made.values()
         self.account = Account.of(self._number, made, self._declared, version, self._secret)
         self._of_declared = Account.of(self._number, (), self._declared)
+        self._declared_tags = sorted(tags_read(self._declared))
         self._references = References(self.account.entities())
         self._changes.clear()
         self._told = b""
@@ -390,8 +396,14 @@ def archived_account(store: AccountStore) -> ArchivedRecords:
         policies=policies,
         with_policies=_with_policies,
         with_revocations=_with_revocations,
+        tags_read=_tags_read,
         watch=store.watch,
     )
+
+
+def _tags_read(archived: ByName) -> set[str]:
+    of_declared = archived[_SECRET].get("declared_tags", [ANY_TAG])
+    return {*of_declared, *tags_read(_entities(archived).values())}
 
 
 def _with_revocations(archived: ByName, later: ByName) -> ByName:

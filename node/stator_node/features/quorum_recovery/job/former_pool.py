@@ -98,7 +98,8 @@ class FormerRecords:
         stamp = min(source.logged_until for source in _sources_in(surveys))
         record = PoolRecord(ArchiveRecord(store).owner, stamp, tuple(tables.values()), parts)
         self._own, self._record = own, record
-        self._take(History(record, [], dict.fromkeys(tables, Descriptions(None, ())), []))
+        descriptions = dict.fromkeys(tables, Descriptions(None, ()))
+        self._take(History(record, [], descriptions, [], is_whole=True))
 
     def _take(self, history: History) -> None:
         fitted, self._records, self.notes = pool_settings.settings_of(history, (), self._own)

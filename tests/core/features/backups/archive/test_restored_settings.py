@@ -9,6 +9,7 @@ from stator_core.features.backups.archive import restored_settings
 from stator_core.features.backups.archive.pool_plan import TablePlan
 from stator_core.features.backups.archive.restored_settings import Descriptions
 from stator_core.model.policies.documents import CLOSED, DENY_EVERYBODY
+from stator_core.model.policies.resource_tags import ANY_TAG
 from stator_core.model.tables.table import (
     KeyAttribute,
     KeySchema,
@@ -63,16 +64,27 @@ def test_the_stream_of_a_recovered_table_stands_for_that_of_its_source():
 
 @pytest.mark.parametrize("tags, label", [("tags", None), ("stream_tags", "s")])
 def test_other_tags_close_a_table_or_stream_to_all_whom_they_may_concern(tags, label):
-    def last_statement(table):
+    def added(table, *tags_read):
         known = Descriptions(None, [table.changed(**{tags: (("open", "no"),)})])
-        (policy,) = restored_settings.with_revocations(table, known).policies
+        closed = restored_settings.closed_if_retagged(table, known, set(tags_read))
+        if closed == table:
+            return None
+        (policy,) = closed.policies
         assert policy.stream_label == label
         return json.loads(policy.document)["Statement"][-1]
 
-    text = document(deny(Principal="*", Condition={"Null": {"aws:ResourceTag/open": "false"}}))
-    guarded = PLAIN.changed(policies=(ResourcePolicy(text, "1", label),))
+    def guarded(effect, condition):
+        text = document(effect(Principal="*", Condition=condition))
+        return PLAIN.changed(policies=(ResourcePolicy(text, "1", label),))
 
-    assert (last_statement(PLAIN), last_statement(guarded)) == (CLOSED, DENY_EVERYBODY)
+    by_tag = {"Null": {"aws:ResourceTag/open": "false"}}
+    by_variable = {"StringEquals": {"aws:username": "${aws:ResourceTag/Open}"}}
+    by_other = guarded(deny, {"Null": {"aws:ResourceTag/team": "false"}})
+
+    assert added(PLAIN) is added(PLAIN, "team") is added(by_other) is None
+    assert added(PLAIN, "open") == added(PLAIN, ANY_TAG) == added(by_other, "open") == CLOSED
+    assert added(guarded(allow, by_tag)) == added(guarded(allow, by_variable)) == CLOSED
+    assert added(guarded(deny, by_tag)) == DENY_EVERYBODY
 
 
 @pytest.mark.parametrize("seconds, is_foreign", [(9, True), (10, False)])

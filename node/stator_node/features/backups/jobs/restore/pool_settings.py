@@ -8,6 +8,7 @@ placement mean nothing in another pool.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
 from typing import NamedTuple
@@ -16,8 +17,10 @@ from stator_core.features.backups.archive import restored_settings
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import TablePlan, some
 from stator_core.model.policies.moved_tables import with_new_streams
+from stator_core.model.policies.resource_tags import ANY_TAG
 from stator_core.model.tables.arn import region_of, stream_arn, table_arn
 from stator_core.model.tables.table import Table
+from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.restore.pool_sources import History
 from stator_node.roles.archived_records import ByName
@@ -49,7 +52,7 @@ def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRe
     warnings += _revoke(opened, latest, records)
     warnings += _follow_streams(opened, record.tables, records)
     tables = {each.name: each for each in record.tables}
-    warnings += _fit_tables(tables, plans, history)
+    warnings += _fit_tables(tables, plans, history, _tags_read(history, records))
     return Settings(replace(record, tables=tuple(tables.values())), opened, warnings)
 
 
@@ -96,23 +99,46 @@ def _follow_streams(
     return [text] if changed else []
 
 
+def _tags_read(history: History, records: ControlRecords) -> set[str]:
+    """Return the tags of tables on which access may have depended, at the instant or last."""
+    read = set() if history.is_whole else {ANY_TAG}
+    for record in (history.record, *history.newest):
+        for name, kind in records.kinds.items():
+            if kind.tags_read and name in record.parts:
+                opened = None
+                with suppress(PoolKeyRefused):  # A restore needs no key that only later ones have.
+                    opened = records.opened(name, record.parts[name])
+                read |= {ANY_TAG} if opened is None else kind.tags_read(opened)
+    return read
+
+
 def _fit_tables(
-    tables: dict[str, Table], plans: Sequence[TablePlan], history: History
+    tables: dict[str, Table], plans: Sequence[TablePlan], history: History, tags_read: set[str]
 ) -> Iterator[str]:
-    narrowed, unexpiring = [], []
+    narrowed, closed, unexpiring = [], [], []
     planned = {each.name: each for each in plans}
     for name, table in tables.items():
         known = history.descriptions[name]
-        tables[name] = fitted = restored_settings.with_revocations(table, known)
+        fitted = restored_settings.with_revocations(table, known)
         if fitted != table:
             narrowed.append(name)
+        tables[name] = restored_settings.closed_if_retagged(fitted, known, tags_read)
+        labels = [it.stream_label for it in tables[name].policies if it not in fitted.policies]
+        closed += (f"the stream of {name}" if label else name for label in labels)
         if name in planned and restored_settings.has_foreign_expiry(table, planned[name], known):
-            tables[name] = fitted.changed(time_to_live=None)
+            tables[name] = tables[name].changed(time_to_live=None)
             unexpiring.append(name)
     if narrowed:
         yield (
             f"The policies of {some(narrowed)} withhold what they withheld later, or at the time "
             "of the items."
+        )
+    if closed:
+        yield (
+            f"Closed by a Deny: {some(closed)}. Tags that a policy may read were different later, "
+            "or at the time of the items. To reopen one, an administrator checks its tags, and "
+            "removes the last statement of its resource policy. If that is the only one, or denies "
+            "administrators too, use DeleteResourcePolicy, and put the other statements again."
         )
     if unexpiring:
         yield f"Time to live is off in {some(unexpiring)}: the items are of a time without it."

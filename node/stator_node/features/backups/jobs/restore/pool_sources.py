@@ -57,6 +57,7 @@ class History(NamedTuple):
     newest: list[PoolRecord]  # of the pool, and of each successor
     descriptions: dict[str, Descriptions]  # by the names in `record`
     warnings: list[str]
+    is_whole: bool  # The pool had stored a record by the instant, and its last one can be read.
 
 
 class PoolSources:
@@ -99,7 +100,8 @@ class PoolSources:
             last = [each for by_name in later for each in by_name[table.name]]
             descriptions[table.name] = Descriptions(of_items, last)
         more += pool_plan.of_later_tables(record, [newest, *successors])
-        return History(record, [newest, *successors], descriptions, warnings + more)
+        is_whole = bool(record.stamp) and not warnings
+        return History(record, [newest, *successors], descriptions, warnings + more, is_whole)
 
     async def _last_of(
         self, tables: Sequence[Table], pool: StoredPool, stamps: list[int]

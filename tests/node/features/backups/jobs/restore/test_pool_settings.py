@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -16,6 +17,7 @@ from support.virtual_hosts import in_virtual_time
 
 DENIAL = deny("dynamodb:Scan", Principal="*")
 EXPIRING = {"Enabled": True, "AttributeName": "until"}
+OLDER_ACCOUNT = {"secret": {"secret": "00" * 32}}  # Something was declared, but what is unknown.
 
 
 def to(name):
@@ -199,15 +201,77 @@ async def test_a_user_whose_arn_or_tags_have_changed_is_refused_and_named(operat
     assert "Deny" in str(pool.iam("GetUserPolicy", UserName="ann", PolicyName="Restored"))
 
 
+def reading(tag):
+    return document(allow(Condition={"StringEquals": {f"aws:ResourceTag/{tag}": "yes"}}))
+
+
+def made_user(old, tag):
+    old.iam("CreateUser", UserName="ann")
+    old.iam("PutUserPolicy", UserName="ann", PolicyName="tagged", PolicyDocument=reading(tag))
+
+
+def declared_user(old, tag):
+    old.account.declare({"users": {"ann": {"inline": {"tagged": reading(tag)}}}})
+
+
+def account_policy(old, tag):
+    old.account.declare({"account_policies": {"tagged": {"document": reading(tag)}}})
+
+
+def declared_role(old, _):
+    trust = document({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}})
+    old.account.declare({"roles": {"reader": {"trust": trust}}})
+
+
+@pytest.mark.parametrize("recovery", [True, False], ids=["after the instant", "after its backup"])
+@pytest.mark.parametrize(
+    "give, tag, is_closed",
+    [
+        (lambda *_: None, "", False),
+        (made_user, "opener", False),
+        (made_user, "OPEN", True),
+        (declared_user, "team", False),
+        (declared_user, "open", True),
+        (account_policy, "open", True),
+        (declared_role, "a session's policy may read any", True),
+    ],
+)
 @in_virtual_time
-async def test_a_retagged_table_is_closed_because_a_declared_policy_may_read_the_tag():
+async def test_a_retagged_table_is_closed_if_a_policy_may_read_the_tag(
+    give, tag, is_closed, recovery
+):
+    tags = [{"Key": "Open", "Value": "yes"}]
+    old = await ArchivedPool().make("Pay", "Same", recovery=recovery, Tags=tags)
+    for name in () if recovery else old.tables:
+        await old.call("CreateBackup", TableName=name, BackupName="nightly")
+    then = await a_time(old)
+    give(old, tag)
+    await old.call("UntagResource", ResourceArn=old.tables["Pay"].arn, TagKeys=["Open"])
+
+    pool, warnings = await restored(old, **(then if recovery else {}))
+
+    assert (effects(pool), statements(pool, "Same")) == (["Deny"] * is_closed, [])
+    assert ("Closed by a Deny: Pay. Tags" in warnings) is is_closed
+    assert ("DeleteResourcePolicy" in warnings) is is_closed and "withhold" not in warnings
+
+
+@pytest.mark.parametrize("lack", ["an older record", "a damaged record"])
+@in_virtual_time
+async def test_a_retagged_table_is_closed_if_the_archive_cannot_tell_what_policies_read(lack):
     old = await ArchivedPool().make("Pay", Tags=[{"Key": "open", "Value": "yes"}])
+    if lack == "an older record":
+        old.kinds["account"] = replace(old.kinds["account"], offer=lambda: OLDER_ACCOUNT)
     then = await a_time(old)
     await old.call("UntagResource", ResourceArn=old.tables["Pay"].arn, TagKeys=["open"])
+    await asyncio.sleep(5)
+    if lack == "a damaged record":
+        declared_user(old, "open")
+        await asyncio.sleep(5)
+        old.archive.objects[old.names("records/")[-1]] = b"damaged"
 
-    pool, warnings = await restored(old, **then)
+    pool, _ = await restored(old, **then)
 
-    assert (effects(pool), "The policies of Pay" in warnings) == (["Deny"], True)
+    assert effects(pool) == ["Deny"]
 
 
 @in_virtual_time
