@@ -260,13 +260,27 @@ class Stream:
         self.go_on()
 
     def _has_room_in(self, lane: Lane) -> bool:
+        """Return whether the lane's next call may go on now. It may join the budget's line."""
         budget = self._gateway.budget
-        if lane.reserved_bytes == 0 and self.outbox.unsent_bytes == 0:
-            # Like a connection of HTTP, a client that reads may always have one call under way.
-            return not (lane.is_budgeted and budget.is_overdrawn(lane.waiting[0].answer_bytes_max))
+        # Like a connection of HTTP, a client that reads may always have one call under way.
+        if lane.reserved_bytes == 0 and self.outbox.unsent_bytes == 0 and not lane.is_budgeted:
+            return True
         if self.outbox.is_full() or lane.reserved_bytes >= self._gateway.limits.lane_bytes_max:
             return False
-        return budget.has_room_to_reserve() if lane.is_budgeted else not budget.is_spent()
+        if not lane.is_budgeted:
+            return not budget.is_spent()
+        if lane.reserved_bytes:
+            return budget.has_room_for_more()
+        call = lane.waiting[0]
+        if budget.has_room_at_once(call.answer_bytes_max):
+            return True
+        if not budget.is_in_line(call):
+            budget.line_up(call, call.answer_bytes_max, partial(self._take_turn, lane))
+        return False
+
+    def _take_turn(self, lane: Lane) -> None:
+        self._admit(lane.waiting.popleft())
+        self.go_on_soon()
 
     def _admit(self, call: Call) -> None:
         admission = self._gateway.admission
@@ -366,6 +380,7 @@ class Stream:
             call.waiter = None
         if call.has_reserved:
             self._reserve(call, False)
+        self._gateway.budget.forget(call)
 
     def _hold(self, request_bytes: int) -> None:
         self._request_bytes += request_bytes

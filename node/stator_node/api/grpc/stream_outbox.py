@@ -7,9 +7,11 @@ as held until gRPC has written it, since gRPC cannot be made to drop a message t
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import OrderedDict, deque
+from collections.abc import Callable
 from typing import Final
 
+from stator_core.limits import PAGE_BYTES_MAX
 from stator_node.api.grpc.stream_wire import answer_head
 
 # Unless it is one answer. Most clients take no message of over 4 MB by default.
@@ -19,26 +21,87 @@ ANSWER_BYTES: Final = 128  # what an answer holds beside its body, in memory or 
 
 
 class Budget:
-    """The bytes that the streams of one server hold, and those that they expect."""
+    """The bytes that the streams of one server hold, and the room for their pages and batches.
+
+    Such a call is in one of three states: behind others of its lane, in the line, or with its room
+    reserved. A lane with nothing under way puts its next call in the line. Any other goes on only
+    while the line is empty, and only within `bytes_max`.
+
+    The line has twice that, and its calls get room in the order of their arrival. The first leaves
+    as much room as it takes. While it waits for earlier calls, later ones may use that room. So a
+    call waits only for those before it, and batches that are stuck shut out no smaller call.
+    """
 
     def __init__(self, bytes_max: int) -> None:
         self.held_bytes = 0  # of open calls, and of unsent answers
         self.reserved_bytes = 0  # for the pages and batches that are under way
         self._bytes_max = bytes_max
-
-    def has_room_to_reserve(self) -> bool:
-        return self.held_bytes + self.reserved_bytes < self._bytes_max
+        # By call: the size of its largest answer, and what begins it.
+        self._line: OrderedDict[object, tuple[int, Callable[[], None]]] = OrderedDict()
+        self._passed: dict[object, int] = {}  # the sizes of those under way that passed the first
+        self._will_serve = False
 
     def is_spent(self) -> bool:
         return self.held_bytes >= self._bytes_max
 
-    def is_overdrawn(self, answer_bytes: int) -> bool:
-        """Return whether even a stream that has nothing under way must wait for such an answer.
+    def has_room_for_more(self) -> bool:
+        """Return whether a lane may add a call to those that it has under way."""
+        return not self._line and self.held_bytes + self.reserved_bytes < self._bytes_max
 
-        A call leaves as much room as it takes, so batches that are stuck shut out no page.
-        """
+    def has_room_at_once(self, answer_bytes: int) -> bool:
+        return not self._line and self._fits(answer_bytes)
+
+    def is_in_line(self, call: object) -> bool:
+        return call in self._line
+
+    def line_up(self, call: object, answer_bytes: int, begin: Callable[[], None]) -> None:
+        """Have `begin` called in the call's turn. It must add to `reserved_bytes`."""
+        self._line[call] = answer_bytes, begin
+        self.serve_soon()
+
+    def forget(self, call: object) -> None:
+        """Note that a call has ended, in whichever state."""
+        if self._line:
+            self._passed.pop(call, None)
+            if call in self._line:
+                self._leave(call)
+            self.serve_soon()
+
+    def serve_soon(self) -> None:
+        if self._line and not self._will_serve:
+            self._will_serve = True
+            asyncio.get_running_loop().call_soon(self._serve)
+
+    def _serve(self) -> None:
+        self._will_serve = False
+        for call in list(self._line):
+            if call not in self._line:  # One that has begun has ended it.
+                continue
+            size, begin = self._line[call]
+            if self._fits(size) and (self._is_first(call) or self._may_pass(size)):
+                if not self._is_first(call):
+                    self._passed[call] = size
+                self._leave(call)
+                begin()
+            elif size <= PAGE_BYTES_MAX:  # Those behind it are hardly smaller.
+                return
+
+    def _fits(self, answer_bytes: int) -> bool:
         wanted = self.reserved_bytes + 2 * answer_bytes if self.reserved_bytes else 0
-        return self.held_bytes + wanted > 2 * self._bytes_max
+        return self.held_bytes + wanted <= 2 * self._bytes_max
+
+    def _is_first(self, call: object) -> bool:
+        return call is next(iter(self._line))
+
+    def _may_pass(self, answer_bytes: int) -> bool:
+        first_bytes, _ = next(iter(self._line.values()))
+        passed_bytes = sum(self._passed.values())
+        return passed_bytes < self.reserved_bytes and passed_bytes + answer_bytes < first_bytes
+
+    def _leave(self, call: object) -> None:
+        if self._is_first(call):
+            self._passed.clear()
+        del self._line[call]
 
 
 class Outbox:
@@ -91,3 +154,5 @@ class Outbox:
     def _hold(self, size: int) -> None:
         self.unsent_bytes += size
         self._budget.held_bytes += size
+        if size < 0:
+            self._budget.serve_soon()

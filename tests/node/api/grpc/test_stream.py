@@ -209,6 +209,87 @@ async def test_batches_that_an_outage_holds_up_leave_room_for_another_streams_pa
     assert world.table.asked[-1][0] == "Query"
 
 
+def batch_of(keys, number=1, **members):
+    return call_of(number, "BatchGetItem", {"Keys": [{"a": {}}] * keys}, **members)
+
+
+class Crowd:
+    """Streams that ask for the next page as soon as they have one. Batches are never answered."""
+
+    def __init__(self, world, count):
+        self.world, self.pages = world, {Stream(world.gateway): 0 for _ in range(count)}
+        self._answered = set()
+
+    async def begin(self):
+        for stream in self.pages:
+            stream.take([call_of(1, "Query")], SIGNER)
+        await self.world.settle()
+
+    async def turn(self):
+        """Answer the oldest page."""
+        world, budget = self.world, self.world.gateway.budget
+        pages = (n for n, asked in enumerate(world.table.asked) if asked[0] == "Query")
+        self._answered.add(oldest := next(n for n in pages if n not in self._answered))
+        world.pendings[oldest].resolve(b"{}")
+        for stream in self.pages:
+            if world.read(stream):
+                self.pages[stream] += 1
+                stream.take([call_of(1, "Query")], SIGNER)
+        await world.settle()
+        assert budget.held_bytes + budget.reserved_bytes <= 2 * world.gateway.limits.held_bytes_max
+
+
+def batches_begun(world):
+    return [len(asked[1]["Keys"]) for asked in world.table.asked if asked[0] == "BatchGetItem"]
+
+
+@pytest.mark.parametrize("is_writing", [False, True])
+@in_a_loop
+async def test_a_batch_waits_only_for_the_pages_that_came_before_it(is_writing):
+    world = World(pending=200, held_bytes_max=24 * MB)
+    crowd = Crowd(world, 30)
+    await crowd.begin()
+    if is_writing:  # A busy stream always has some answer on its way.
+        world.stream.outbox.add(9, b"{}", False, None)
+    await world.send(batch_of(100))
+    assert not batches_begun(world)
+    for _ in range(30):
+        await crowd.turn()
+        world.stream.go_on()
+    assert batches_begun(world) == [100]
+
+
+@pytest.mark.parametrize("stuck", [0, 3])
+@in_a_loop
+async def test_pages_take_turns_also_beside_batches_that_an_outage_holds_up(stuck):
+    world = World(pending=200, held_bytes_max=25 * MB)
+    for _ in range(stuck):
+        await world.send(batch_of(100), on=Stream(world.gateway))
+    await world.send(batch_of(5))
+    assert batches_begun(world) == ([100, 100, 5] if stuck else [5])
+    crowd = Crowd(world, 60)
+    await crowd.begin()
+    for _ in range(60):
+        await crowd.turn()
+    assert set(crowd.pages.values()) == {1}
+
+
+@pytest.mark.parametrize("end", ["close", "expire"])
+@in_a_loop
+async def test_a_call_that_leaves_the_line_holds_up_nobody(end):
+    world = World(pending=10, held_bytes_max=24 * MB)
+    first, second, third = (Stream(world.gateway) for _ in range(3))
+    await world.send(batch_of(100))
+    await world.send(batch_of(100, timeout_milliseconds=500), on=first)
+    await world.send(batch_of(30), on=second)
+    await world.send(batch_of(20), on=third)
+    assert batches_begun(world) == [100, 30]
+    world.clock.advance(1)
+    getattr(first, end)()
+    await world.settle()
+    assert batches_begun(world) == [100, 30, 20]
+
+
 @in_a_loop
 async def test_a_stream_with_many_unanswered_requests_is_not_read():
     world = World(pending=1)
