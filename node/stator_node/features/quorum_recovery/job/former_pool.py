@@ -8,7 +8,7 @@ revocation, so the archive's later ones are laid over them, as over the instant 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import aclosing
 from dataclasses import replace
 
@@ -27,6 +27,7 @@ from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.restore import pool_settings
 from stator_node.features.backups.jobs.restore.pool_sources import History, PoolSources, StoredPool
+from stator_node.features.quorum_recovery.job.decided_settings import Decision
 from stator_node.features.quorum_recovery.job.reading import Survivors
 from stator_node.features.quorum_recovery.reach import Reach
 from stator_node.interfaces import Operation
@@ -75,55 +76,62 @@ async def read_store(
     return store
 
 
+def own_records(role: ControlRole) -> ControlRecords:
+    settings = role.settings
+    region = settings.regions.own if settings.regions else None
+    return ControlRecords(role.archived, role.pool_key, settings.account, settings.label, region)
+
+
+async def decide(
+    role: ControlRole,
+    store: MemoryItemStore,
+    surveys: Sequence[Survey],
+    serving: Sequence[Table],
+    pools: PoolSources | None,
+) -> Decision:
+    """Return the survivors' settings without what the archive's later records refuse.
+
+    `serving` are the planned tables. No recovery waits for the store, so a second call may decide
+    otherwise. Raises NotRestorable if this pool cannot take the records.
+    """
+    assert role.over_records is not None
+    former, own = role.over_records(store), own_records(role)
+    offered = {name: kind.offer() for name, kind in former.archived.items()}
+    parts = {name: own.sealed(name, its) for name, its in offered.items() if its}
+    tables = former.catalog.tables | {table.name: table for table in serving}
+    stamp = min(source.logged_until for source in _sources_in(surveys))
+    record = PoolRecord(ArchiveRecord(store).owner, stamp, tuple(tables.values()), parts)
+    descriptions = dict.fromkeys(tables, Descriptions(None, ()))
+    history = History(record, [], descriptions, [], is_whole=True)
+    settings = pool_settings.settings_of(history, (), own)
+    if pools is not None and record.owner:
+        try:
+            async with asyncio.timeout(ARCHIVE_SECONDS):
+                history = await pools.history(StoredPool(record, [], []), ())
+            settings = pool_settings.settings_of(history, (), own)
+        except (StoreFailed, NotRestorable, PoolKeyRefused, TimeoutError) as error:
+            settings.warnings.append(UNREAD.format(str(error) or "it does not answer"))
+    narrowed = {it.table_id: it for it in settings.record.tables if it != tables[it.name]}
+    return Decision(settings.opened, narrowed, settings.warnings)
+
+
 class FormerRecords:
     """Its methods are safe to repeat, and raise StorageFailed."""
 
-    def __init__(
-        self,
-        role: ControlRole,
-        store: MemoryItemStore,
-        surveys: Sequence[Survey],
-        serving: Iterable[Table],
-    ) -> None:
-        """`serving` are the planned tables. Raises NotRestorable if this pool cannot take them."""
-        assert role.over_records is not None
-        former, settings = role.over_records(store), role.settings
+    def __init__(self, role: ControlRole, store: MemoryItemStore, decision: Decision) -> None:
         self.store = store
+        self.decision = decision
         self._kinds, self._inherits = role.archived, role.inherits
-        region = settings.regions.own if settings.regions else None
-        own = ControlRecords(role.archived, role.pool_key, settings.account, settings.label, region)
-        offered = {name: kind.offer() for name, kind in former.archived.items()}
-        parts = {name: own.sealed(name, its) for name, its in offered.items() if its}
-        tables = former.catalog.tables | {table.name: table for table in serving}
-        stamp = min(source.logged_until for source in _sources_in(surveys))
-        record = PoolRecord(ArchiveRecord(store).owner, stamp, tuple(tables.values()), parts)
-        self._own, self._record = own, record
-        descriptions = dict.fromkeys(tables, Descriptions(None, ()))
-        self._take(History(record, [], descriptions, [], is_whole=True))
-
-    def _take(self, history: History) -> None:
-        fitted, self._records, self.notes = pool_settings.settings_of(history, (), self._own)
-        self.tables = {table.table_id: table for table in fitted.tables}
-
-    async def revoke(self, pools: PoolSources | None) -> None:
-        """Take away what the archive's later records refuse. No recovery waits for the store."""
-        if pools is None or not self._record.owner:
-            return
-        try:
-            async with asyncio.timeout(ARCHIVE_SECONDS):
-                self._take(await pools.history(StoredPool(self._record, [], []), ()))
-        except (StoreFailed, NotRestorable, PoolKeyRefused, TimeoutError) as error:
-            self.notes.append(UNREAD.format(str(error) or "it does not answer"))
 
     def check(self) -> None:
         """Raise NotRestorable if this pool has records that are in the way."""
         for name, kind in self._kinds.items():
-            if why := kind.obstacle(self._records.get(name, {})):
+            if why := kind.obstacle(self.decision.records.get(name, {})):
                 raise NotRestorable(why)
 
     def restore(self) -> None:
         """Restore the records that must be there before any table is."""
-        for name, its in self._records.items():
+        for name, its in self.decision.records.items():
             self._kinds[name].restore(its)
         for inherit in self._inherits:
             inherit(self.store)

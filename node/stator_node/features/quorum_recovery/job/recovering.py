@@ -4,7 +4,8 @@
          -> copy the tables that stay deleted -> wait for the acceptance
 
 Invariant: before the seals are final it changes nothing but its own unfinished tables. Afterwards
-it cannot fail, and only waits.
+it cannot fail, and only waits. What may differ between two attempts, as the archive's answer does,
+is stored before anything follows from it.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.feature import Backups
 from stator_node.features.backups.jobs.jobs import CANCELLED, PASSING
 from stator_node.features.quorum_recovery.job import former_pool, planning
+from stator_node.features.quorum_recovery.job.decided_settings import DecidedSettings
 from stator_node.features.quorum_recovery.job.facts import (
     FILLING,
     RECOVERY,
@@ -124,11 +126,13 @@ class Recovering:
         reach, accepts = self._reach(), confirmed.accepts_empty
         surveys = await planning.sealed_surveys(reach, confirmed)
         store = await former_pool.read_store(reach, surveys, self._role, accepts_damage=accepts)
-        serving = (copy["identifier"] for copy in job.facts["copies"] or () if copy["serves"])
-        planned = [planned_part(self._jobs, job, identifier)[0] for identifier in serving]
-        former = FormerRecords(self._role, store, surveys, planned)
-        await former.revoke(self._pools)
-        return former
+        stored = DecidedSettings(self._jobs, job, former_pool.own_records(self._role))
+        if (decision := stored.load()) is None:
+            serving = (copy["identifier"] for copy in job.facts["copies"] or () if copy["serves"])
+            planned = [planned_part(self._jobs, job, identifier)[0] for identifier in serving]
+            decision = await former_pool.decide(self._role, store, surveys, planned, self._pools)
+            stored.save(decision)
+        return FormerRecords(self._role, store, decision)
 
     async def _fill(self, job: RecoveryJob, *, serves: bool) -> str | None:
         """Fill the tables that serve, or the others. Return why one has failed."""
@@ -207,12 +211,12 @@ class Recovering:
             former.restore()
             if self._archive is not None:
                 await self._archive.inherit(former.store)
-        await self._hand_over(job, former.tables if former else {}, serves=True)
+        await self._hand_over(job, former.decision.narrowed if former else {}, serves=True)
         if former is None:
             await self._living.refill(recovery_of(job))
         else:
             await former.finish()
-            self._add_notes(job, former.notes)
+            self._add_notes(job, former.decision.notes)
         await self._until_acknowledged(job)
         job.facts["serves"] = True
         self._jobs.save(job)
