@@ -10,6 +10,7 @@ import pytest
 from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.model.evidence.purges import PurgeRequested
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.deleted import table_undeleted
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers import destinations
 from stator_node.features.triggers.targets.posts import Answer
@@ -210,6 +211,31 @@ def test_a_deleted_table_sends_the_rest_while_it_is_kept(is_cluster, kept_second
         await music.until(lambda: not (music.stored or music.service.triggers or catalog.kept()))
 
     story_of(story, is_cluster=is_cluster)()
+
+
+@pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.parametrize("is_away", [True, False])
+@pytest.mark.parametrize("end", ["no period", "purge", "undeletion"])
+def test_what_a_deleted_table_never_sends_is_logged_once(end, is_away, is_cluster, caplog):
+    async def story(music):
+        catalog, life = music.role.catalog, music.role.life
+        life.kept_seconds = lambda _: 0 if end == "no period" else 3600
+        await music.enable()
+        music.function.is_away = is_away
+        await music.put(1, 2)
+        await music.call("DeleteTable", TableName="Music")
+        await asyncio.sleep(5)
+        if end == "purge":
+            life.purge(catalog.kept()[0], PurgeRequested(catalog.kept()[0].table_id))
+        elif end == "undeletion":
+            life.save(table_undeleted(catalog.kept()[0], "Music", "new", music.role.clock.now()))
+        await music.until(lambda: not (music.stored or music.service.triggers))
+
+    story_of(story, is_cluster=is_cluster)()
+
+    errors = [it.getMessage() for it in caplog.records if it.levelname == "ERROR"]
+    lost = f"of Music are not sent to {ARN}: its table is deleted"
+    assert [each.partition(" seconds ")[2] for each in errors] == [lost] * is_away
 
 
 @story_of
