@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from stator_core.model.policies.context import RESOURCE_ACCOUNT
@@ -219,3 +221,32 @@ def test_a_refusal_and_an_explanation_name_the_trust_policy():
 def test_a_tokens_bearer_gets_in_only_by_being_named():
     bearer = Principal(PrincipalType.FEDERATED, PROVIDER, ACCOUNT, "", policies=(named(allow()),))
     assert not decide(bearer, AccessRequest(GET, TABLE)).allowed
+
+
+def is_allowed_by_binding_7(principal, statement):
+    policy = replace(parse(statement, "resource"), binding="7")
+    return decide(principal, AccessRequest(GET, TABLE), policy).allowed
+
+
+@pytest.mark.parametrize("lapsed, grants", [("7", False), ("8", True)])
+@pytest.mark.parametrize("caller, arn", [(user, USER), (session, ROLE), (session, SESSION)])
+def test_a_later_holder_of_a_name_inherits_its_denies_and_no_grant(caller, arn, lapsed, grants):
+    plain, allowed = (caller(*own, lapsed=frozenset({lapsed})) for own in ((), (allow(),)))
+    all_others = deny(NotPrincipal={"AWS": [ROOT, USER, ROLE, SESSION]})
+
+    assert is_allowed_by_binding_7(plain, naming(arn)) is grants
+    assert is_allowed_by_binding_7(allowed, all_others) is grants
+    assert not is_allowed_by_binding_7(allowed, deny(Principal={"AWS": arn}))
+
+
+@pytest.mark.parametrize("binding, grants", [("7", True), ("8", False)])
+def test_a_renamed_user_keeps_only_what_was_granted_while_it_had_the_name(binding, grants):
+    former, other = USER.replace("ann", "anna"), USER.replace("ann", "bob")
+    renamed = {"former_arns": frozenset({(binding, former)})}
+    plain, allowed = user(**renamed), user(allow(), **renamed)
+
+    assert is_allowed_by_binding_7(plain, naming(former, other)) is grants
+    assert is_allowed_by_binding_7(allowed, deny(NotPrincipal={"AWS": [ROOT, former]})) is grants
+    assert not is_allowed_by_binding_7(plain, naming(other))
+    assert is_allowed_by_binding_7(allowed, deny(Principal={"AWS": former}))
+    assert not is_allowed_by_binding_7(allowed, deny(Principal={"AWS": [former, USER]}))
