@@ -74,7 +74,7 @@ def test_in_a_new_term_the_supervisor_has_time_to_find_the_leader():
     lease.renew(1, 0.0)
     assert not lease.is_free(LED, 3, 100.0)
     assert lease.is_free(LED, 3, 100.0 + FINDING_SECONDS)
-    assert Lease().is_free(Head(), 1, 0.0)
+    assert Lease().is_free(Head(), 1, 0.0) and not Lease().is_free(LED, 1, 100.0)
 
 
 def test_a_lease_counts_its_renewals():

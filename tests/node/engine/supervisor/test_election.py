@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.engine.system_partition.head import LEASE_SECONDS
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import hold_seconds
 from stator_node.engine.storage import exclusions
 from stator_node.engine.storage.pool_key import SEALED, PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.actions import ClusterActions
@@ -24,7 +25,7 @@ from stator_node.engine.system_partition.folder_copy import FolderCopy
 from stator_node.engine.system_partition.leadership import NotYet
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
-from stator_node.interfaces import StorageFailed
+from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.engine.scripted_links import LoopClock
 from support.engine.scripted_system import ScriptedSystem
@@ -101,6 +102,39 @@ async def test_a_standby_claims_only_a_free_lease_with_an_epoch_above_all_that_n
     led.epoch, led.system.is_free = 5, True
 
     assert (await leading).epoch == 6
+
+
+@in_virtual_time
+async def test_in_a_starved_cluster_a_standby_gives_the_leader_more_time(led):
+    led.system.grace_seconds = lambda: 2.0
+    leading = led.begin()
+    await asyncio.sleep(1)
+
+    led.system.is_free = True
+    await asyncio.sleep(1.8)
+    assert "claim" not in led.system.asked
+    await asyncio.sleep(0.6)
+    assert leading.done()
+
+
+@pytest.mark.parametrize("size, holds", [(3, False), (500, True)])
+@in_virtual_time
+async def test_a_standby_lets_a_large_pool_hold_its_reports_only_while_another_leads(
+    led, size, holds
+):
+    led.nodes = {str(it): SimpleNamespace(node_id=str(it)) for it in range(size)}
+    polls = []
+    led.poll, led.long_poll = lambda: asyncio.sleep(0, polls.append(0)), polls.append
+    await asyncio.sleep(1_000)
+    led.begin()
+    await asyncio.sleep(0.2)
+    assert polls[0] == 0 and set(polls[1:]) == {hold_seconds(size)} and any(polls) is holds
+
+    led.has_leader = False
+    await asyncio.sleep(1.5 * LOOK_SECONDS)
+    assert bool(polls[-1]) is holds
+    await asyncio.sleep(LOOK_SECONDS)
+    assert polls[-1] == 0
 
 
 @in_virtual_time
@@ -293,6 +327,53 @@ async def test_why_it_waits_is_logged_after_its_patience_when_that_changes_and_n
     assert len(pool.done) == pytest.approx(WARN_AGAIN_SECONDS / (1.5 * LOOK_SECONDS), abs=1)
 
 
+@pytest.mark.parametrize("silent, is_named", [("c", False), ("bc", True), ("abc", True)])
+@in_virtual_time
+async def test_a_recovery_is_suggested_only_once_two_nodes_are_silent(
+    pool, caplog, silent, is_named
+):
+    pool.silent = silent
+    pool.begin()
+
+    await asyncio.sleep(PATIENCE_SECONDS + 1)
+
+    assert f"{3 - len(silent)} nodes answer" in caplog.text
+    assert ("stator recover" in caplog.text) is is_named
+
+
+@in_virtual_time
+async def test_a_supervisor_whose_folder_is_damaged_gives_up(led, monkeypatch):
+    monkeypatch.setattr(FolderCopy, "load", refusing(StorageDamaged("a block")))
+    led.system.is_free = True
+
+    with pytest.raises(StorageDamaged):
+        await asyncio.wait_for(led.begin(), 1)
+
+
+@pytest.mark.parametrize("is_alone", [False, True])
+@in_virtual_time
+async def test_a_new_leader_is_announced_unless_it_is_alone(led, caplog, is_alone):
+    caplog.set_level("INFO")
+    led.system.is_free = True
+
+    await led.begin(is_alone=is_alone)
+
+    assert ("this supervisor leads, with epoch 2" in caplog.messages) is not is_alone
+
+
+@in_virtual_time
+async def test_a_supervisor_whose_key_opens_the_account_again_tells_the_leader(led):
+    led.system.records, health = {b"account/user": SEALED + bytes(60)}, Health()
+    led.begin(fitness=health)
+    await asyncio.sleep(0.2)
+    assert health.keys[-1] is False
+
+    led.system.records = {}
+    await asyncio.sleep(0.2)
+
+    assert health.keys[-1] is True
+
+
 @in_virtual_time
 async def test_a_key_that_is_refused_after_the_claim_is_no_fault_of_the_disk(led, monkeypatch):
     monkeypatch.setattr(FolderCopy, "load", refusing(PoolKeyRefused("another key")))
@@ -333,7 +414,7 @@ async def test_nothing_is_claimed_while_the_preparation_waits(led):
     assert led.system.asked == []
 
 
-@pytest.mark.parametrize("copy_of, excluded", [("born", ["lost"]), ("another", [])])
+@pytest.mark.parametrize("copy_of, excluded", [("born", ["lost"]), ("", ["lost"]), ("another", [])])
 @in_virtual_time
 async def test_only_a_copy_of_this_pool_says_who_is_excluded(led, copy_of, excluded):
     await FolderCopy(led.folder, led.system, led.system.head, PoolKey()).load(copy_of)

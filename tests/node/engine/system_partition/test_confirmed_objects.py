@@ -37,9 +37,21 @@ async def test_no_change_is_made_without_a_confirmed_lead(change):
     assert (len(objects.archive.objects), objects.bucket("exports").objects) == (1, {})
 
 
+@pytest.mark.parametrize(
+    "change, archived, exported",
+    [
+        ("put", {"kept": b"new"}, []),
+        ("create", {"kept": b"old", "new": b"new"}, []),
+        ("delete", {}, []),
+        ("upload", {"kept": b"old"}, ["new"]),
+    ],
+)
 @in_virtual_time
-async def test_a_confirmed_deletion_is_made():
-    objects = MemoryStore()
+async def test_a_confirmed_change_is_made(change, archived, exported):
+    objects = MemoryStore("exports")
     objects.archive.objects["kept"] = b"old"
-    await CHANGES["delete"](ConfirmedStore(objects, Leadership(None)))
-    assert objects.archive.objects == {}
+    await CHANGES[change](ConfirmedStore(objects, Leadership(None)))
+    assert (objects.archive.objects, list(objects.bucket("exports").objects)) == (
+        archived,
+        exported,
+    )

@@ -48,3 +48,18 @@ async def test_a_command_leaves_at_once_if_no_write_waits(monkeypatch):
     links.lead(ScriptedSystem().store())
     links.ask("n1", 7, OperationCode.SPLIT, 0, b"{}", 1.0, None)
     assert sent == [OperationCode.WITH_EPOCH]
+
+
+@in_virtual_time
+async def test_only_a_leaders_commands_carry_an_epoch_and_some_wait_for_no_write(monkeypatch):
+    sent = []
+    monkeypatch.setattr(Links, "ask", lambda *asked: sent.append(asked[3]))
+    links = SupervisorLinks(Hello("cluster", "first", "gateway", ""), LoopClock(), float)
+    links.ask("n1", 0, OperationCode.JOIN, 0, b"{}", 1.0, None)
+    links.lead(store := ScriptedSystem().store())
+    store.sync()
+
+    for code in (OperationCode.JOIN, OperationCode.GET_ITEM):
+        links.ask("n1", 0, code, 0, b"{}", 1.0, None)
+
+    assert sent == [OperationCode.JOIN, OperationCode.WITH_EPOCH, OperationCode.GET_ITEM]

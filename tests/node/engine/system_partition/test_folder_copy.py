@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.engine.system_partition.head import Head
+from stator_core.engine.system_partition.records import MINUTES_PREFIXES
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.client import Page, StoreAway
@@ -58,3 +59,29 @@ async def test_a_load_takes_every_page_renews_the_lease_between_and_stops_when_r
     system.let_another_claim()
     with pytest.raises(StoreAway, match=REPLACED):
         await copy.load("name")
+
+
+def test_a_folders_records_are_listed_once_each_however_many_they_are():
+    folder = MemoryItemStore()
+    stored = [(b"job/%03d" % it, b"value") for it in range(2 * folder_copy.SLICE_RECORDS + 1)]
+    folder.write([("meta", *each) for each in stored], sync=False)
+
+    assert list(folder_copy.records_in(folder)) == stored
+
+
+@in_virtual_time
+async def test_a_load_replaces_the_old_records_without_a_sync_or_a_deletion_for_each_minute():
+    system, folder, batches = ScriptedSystem(), MemoryItemStore(), []
+    old = [b"job/old", *(prefix + b"1" for prefix in MINUTES_PREFIXES)]
+    folder.write([("meta", name, b"value") for name in old], sync=True)
+    system.records, write = {b"job/new": b"value"}, folder.write
+
+    def noted_write(operations, *, sync):
+        batches.append(({name for _, name, _ in operations}, sync))
+        write(operations, sync=sync)
+
+    folder.write = noted_write
+    await FolderCopy(folder, system, system.head, PoolKey()).load("name")
+
+    assert list(dict(folder_copy.records_in(folder))) == [folder_copy.COPY_OF_KEY, b"job/new"]
+    assert batches[-1] == ({folder_copy.COPY_OF_KEY, b"job/new", b"job/old"}, False)

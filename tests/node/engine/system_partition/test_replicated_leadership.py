@@ -10,7 +10,11 @@ from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.folder_copy import FolderCopy
 from stator_node.engine.system_partition.leadership import Unconfirmed
-from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
+from stator_node.engine.system_partition.replicated_leadership import (
+    LONE_RENEW_SECONDS,
+    ReplicatedLeadership,
+)
+from stator_node.engine.system_partition.replicated_store import RENEW_SECONDS
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending
 from support.engine.scripted_system import ScriptedSystem
@@ -43,6 +47,7 @@ async def test_a_write_and_a_refusal_that_reveals_it_are_answered_after_its_comm
     system, leadership = await leading(has_rivals=has_rivals)
 
     written = asked(leadership, writes=True)
+    assert not leadership.is_committed()
     with pytest.raises(ResourceInUseException):
         await asked(leadership, error=ResourceInUseException("it exists"))
 
@@ -68,6 +73,18 @@ async def test_without_rivals_a_confirmation_needs_no_answer_of_the_nodes():
     system.is_away = True
 
     await leadership.confirm()
+
+
+@pytest.mark.parametrize(
+    "has_rivals, seconds", [(True, RENEW_SECONDS), (False, LONE_RENEW_SECONDS)]
+)
+@in_virtual_time
+async def test_the_lease_is_renewed_often_only_if_a_rival_waits_for_it(has_rivals, seconds):
+    system, _ = await leading(has_rivals=has_rivals)
+
+    await asyncio.sleep(4 * seconds)
+
+    assert system.asked.count("lease") == 4
 
 
 @in_virtual_time
@@ -104,19 +121,50 @@ async def test_a_stop_without_an_answer_refuses_writes_at_once():
     assert leadership.why_away() == "another supervisor leads"
 
 
+@pytest.mark.parametrize("error, count, logged", [(ValueError, 2, 2), (StoreAway, 12, 0)])
 @in_virtual_time
-async def test_minutes_that_cannot_be_read_are_tried_again_after_a_pause():
+async def test_minutes_that_cannot_be_read_are_tried_again_after_a_pause(
+    error, count, logged, caplog
+):
     system, tries = ScriptedSystem(), []
 
     async def load_minutes():
         tries.append(await asyncio.sleep(0.01))
-        raise ValueError("damaged")
+        raise error("not read")
 
     copy = SimpleNamespace(load_minutes=load_minutes)
     ReplicatedLeadership(system.store(), copy, system, has_rivals=True).start()
     await asyncio.sleep(3)
 
-    assert len(tries) == 2
+    assert (len(tries), caplog.text.count("minutes are not loaded yet")) == (count, logged)
+
+
+@in_virtual_time
+async def test_whoever_needs_the_minutes_waits_until_they_are_loaded():
+    system, copy = ScriptedSystem(), SimpleNamespace(load_minutes=lambda: asyncio.sleep(1))
+    leadership = ReplicatedLeadership(system.store(), copy, system, has_rivals=True)
+    leadership.start()
+
+    waiting = asyncio.create_task(leadership.minutes_loaded())
+    await asyncio.sleep(0.9)
+    assert not waiting.done()
+    await asyncio.sleep(0.2)
+    assert waiting.done()
+
+
+@pytest.mark.parametrize("has_failed", [False, True])
+@in_virtual_time
+async def test_it_ends_with_its_store_and_logs_only_a_failure_as_one(has_failed, caplog):
+    system, leadership = await leading()
+    if has_failed:
+        system.lease = None
+    else:
+        system.let_another_claim()
+
+    await asyncio.sleep(1)
+
+    assert leadership.ended.is_set()
+    assert ("the control store has failed" in caplog.text) is has_failed
 
 
 @pytest.mark.parametrize("writes, error", [(True, Unconfirmed), (False, StoreAway)])

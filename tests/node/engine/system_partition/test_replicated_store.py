@@ -503,3 +503,26 @@ def test_only_the_accounts_records_are_sealed():
     assert stored_write(b"account/1", b"secret", key)[2].endswith(b"sealed")
     assert stored_write(b"job/1", b"plain", key)[2].endswith(b"plain")
     assert stored_write(b"account/1", None, key)[2] is None
+
+
+def test_a_write_is_made_durable_by_the_nodes_and_syncs_no_local_disk():
+    system, copy = ScriptedSystem(), MemoryItemStore()
+    store = ReplicatedStore(copy, system, system.head, PoolKey())
+    store.write([("meta", b"job/1", b"value")], sync=True)
+
+    copy.lose_power()
+
+    assert not store.is_committed and copy.get_from("meta", b"job/1") is None
+
+
+@pytest.mark.parametrize("grace", [0.0, 1.0, 10.0])
+@in_virtual_time
+async def test_a_commit_is_awaited_longer_in_a_starved_cluster_but_not_for_ever(grace):
+    system, now = ScriptedSystem(), asyncio.get_running_loop().time
+    system.grace_seconds, store, began = lambda: grace, system.store(), now()
+    store.sync()
+
+    with pytest.raises(StoreAway, match="cannot be reached"):
+        await store.committed()
+
+    assert now() - began == pytest.approx(replicated_store.WAIT_SECONDS + grace, abs=0.05)

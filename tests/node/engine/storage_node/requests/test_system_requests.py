@@ -11,6 +11,7 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Sectio
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import system_requests
 from stator_node.engine.system_partition import messages
+from stator_node.engine.system_partition.client import CatalogPage, catalog_page, catalog_request
 from stator_node.pending import as_pending
 from support.engine.held_commit import HeldCommit
 
@@ -35,9 +36,9 @@ class Leader:
         asked = {"supervisor": f"s{epoch}", "after": epoch - 1, "epoch": epoch, "at_once": at_once}
         return self.ask(OperationCode.SYSTEM_CLAIM, **asked)
 
-    def write(self, epoch, revision, name=b"job/1"):
+    def write(self, epoch, revision, name=b"job/1", record=b"value"):
         key = records.stored_key(name)
-        writes = [("items", key, records.stored_value(key, b"value"))]
+        writes = [("items", key, record and records.stored_value(key, record))]
         asked = {"epoch": epoch, "revision": revision}
         return self.ask(OperationCode.SYSTEM_WRITE, writes, **asked)
 
@@ -47,6 +48,11 @@ class Leader:
     def account(self, known=None):
         asked = {"section": Section.ACCOUNT, "start": "", "known": known, "by": "gateway"}
         return messages.decode(self.ask(OperationCode.SYSTEM_READ, **asked).result())[1]
+
+    def catalog(self, known=None, start=""):
+        return catalog_page(
+            self._operations[OperationCode.SYSTEM_CATALOG](catalog_request(known, start))
+        )
 
 
 def told(answer):
@@ -127,6 +133,40 @@ def test_a_page_ends_once_its_records_exceed_the_limit(monkeypatch):
         leader.write(1, revision, b"account/%d" % revision)
     leader.apply()
     assert len(leader.account()) == 3
+
+
+def test_a_gateway_gets_the_catalogs_committed_changes_since_its_version_or_else_all_of_it():
+    leader, kept = Leader(), {b"table/kept": b"value", b"table/new": b"value"}
+    for revision, name in enumerate((b"table/kept", b"table/gone", b"table/new"), 1):
+        leader.write(1, revision, name)
+    leader.write(1, 4, b"table/gone", None)
+    leader.write(1, 5, b"job/1")
+    leader.apply()
+    leader.write(1, 6, b"table/in flight")
+
+    changed = {b"table/new": b"value", b"table/gone": None}
+    assert leader.catalog("1.2") == CatalogPage("1.4", changed, None, is_whole=False)
+    assert leader.catalog("1.4") == CatalogPage("1.4", {}, None, is_whole=False)
+    assert (
+        leader.catalog() == leader.catalog("0.9") == CatalogPage("1.4", kept, None, is_whole=True)
+    )
+
+
+def test_a_gateway_that_lacks_too_much_reads_the_whole_catalog_in_pages(monkeypatch):
+    leader, names = Leader(), [b"table/%d" % number for number in range(4)]
+    for revision, name in enumerate(names, 1):
+        leader.write(1, revision, name)
+    leader.write(1, 5, b"table/gone", None)
+    leader.apply()
+    two_records = 2 * len(leader.store.get(records.stored_key(names[0])))
+    monkeypatch.setattr(system_requests, "CHANGES_BYTES_MAX", two_records)
+    monkeypatch.setattr(system_requests, "PAGE_BYTES", 2 * len(records.stored_key(names[0])))
+
+    first = leader.catalog("1.1")
+    last = leader.catalog(start=first.next)
+
+    assert first.is_whole and not leader.catalog("1.2").is_whole
+    assert (sorted([*first.records, *last.records]), last.next) == (names, None)
 
 
 def test_no_other_partition_takes_these_requests():
