@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.engine.agreed_time import (
     SLEW_RATE,
+    STEADY_SECONDS,
     TOLERANCE_SECONDS,
     AgreedTime,
     Bounds,
@@ -246,3 +247,40 @@ def test_a_wrong_clock_is_named_once_that_lasts_and_until_it_is_well_within_the_
     ):
         assert bool(process.look(wall, seconds, b=0, c=0).wrong) is is_named
     assert process.look(5, b=5, c=0).wrong is None, "the cluster's time is about to follow it"
+
+
+RIGHT = Bounds(0, 0)
+ALL_RIGHT = [Reading(0.5, RIGHT, RIGHT)] * 2
+
+
+@pytest.mark.parametrize("error", [-2, -1, 0, 1, 2])
+@pytest.mark.parametrize("clock", ["own", "wall", "agreed"])
+def test_a_look_is_spared_only_while_every_clock_shows_the_agreed_time(clock, error):
+    off = error * STEADY_SECONDS
+    other = ALL_RIGHT[0]._replace(**{} if clock == "own" else {clock: Bounds(off, off)})
+
+    stays = running().time.stays(1, off if clock == "own" else 0, [*ALL_RIGHT, other])
+
+    assert stays is (abs(error) <= 1)
+
+
+def test_no_look_is_spared_while_this_process_or_another_does_not_know_the_time():
+    assert not Process().time.stays(1, 0, ALL_RIGHT)
+    assert not running().time.stays(1, 0, [Reading(0.5, RIGHT)])
+
+
+@pytest.mark.parametrize("wall, others", [(5, 0), (0, 50)], ids=["complaint", "step"])
+def test_a_look_must_end_a_complaint_or_a_step_that_has_begun(wall, others):
+    process = running()
+    assert not process.look(wall, b=others, c=others).stays(1, 0, ALL_RIGHT)
+    assert process.look(0, b=0, c=0).stays(2, 0, ALL_RIGHT)
+
+
+def test_spared_looks_count_neither_as_a_pause_nor_as_time_to_slew():
+    process = running()
+    for process.now in range(1, 10):
+        assert process.time.stays(process.now, 0, ALL_RIGHT)
+
+    time = process.look(-5, b=0.9, c=0.9)
+
+    assert (time.offset, time.certainty) == (pytest.approx(SLEW_RATE / 2), Certainty.AGREED)

@@ -178,6 +178,17 @@ def test_unannounced_appends_stand_in_for_a_heartbeat_unless_a_read_waits(
     assert it.raft.deadline() == deadline
 
 
+def test_no_append_stands_in_for_a_heartbeat_once_every_link_is_down():
+    it = leading()
+    it.now = 99
+    it.do("propose", b"x", announce=False)
+    it.acknowledge(2, 3)
+    for peer in (2, 3):
+        it.do("disconnected", peer)
+    it.tick(100)
+    assert it.raft.deadline() == 200
+
+
 def test_a_hint_without_a_term_is_taken_as_it_is():
     it = follower_of_two()
     it.hear(entries_from(3, 3))

@@ -1,6 +1,9 @@
 """When a replica without a state votes, stores entries and leads."""
 
+import pytest
+
 from stator_core.raft.messages import (
+    NO_REPLICA,
     NORMAL,
     AppendEntries,
     AppendEntriesResponse,
@@ -52,14 +55,25 @@ class LoneWitness:
         return self
 
 
-def test_it_is_silent_towards_a_leader_that_was_elected_without_it():
+@pytest.mark.parametrize("leader, term", [(2, 2), (3, 3)], ids=["its old leader", "a new one"])
+def test_it_is_silent_towards_a_leader_that_was_elected_without_it(leader, term):
     it = LoneWitness()
     assert it.do("step", entries_from(5)) == []
 
     it.ask(4)
 
-    assert it.do("step", Heartbeat(3, 1, 3, 0, 0, 0)) == []
+    assert it.do("step", Heartbeat(leader, 1, term, 0, 0, 0)) == []
     assert it.witness.raft is None
+
+
+def test_a_vote_from_before_its_restart_does_not_make_it_follow():
+    it = LoneWitness().elect_three()
+    assert it.do("step", Heartbeat(3, 1, 3, 0, 0, 0))
+    it.witness.raft = None
+    assert it.witness.take_stalled_leader() == NO_REPLICA
+    it.do("step", RequestVote(2, 1, 4, 4, 2, pre_vote=True))
+
+    assert it.do("step", Heartbeat(3, 1, 3, 0, 0, 0)) == []
 
 
 def test_it_votes_once_in_a_term_also_after_a_restart():

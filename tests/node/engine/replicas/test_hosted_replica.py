@@ -326,8 +326,8 @@ async def test_a_new_leader_takes_no_write_before_its_first_entry_is_applied(pod
     pod.receive(TimeoutNow(3, 1, term))
     await settled()
     pod.receive(RequestVoteResponse(3, 1, term + 1, True))
+    assert pod.hosted.raft.leads and not pod.hosted.may_propose
     await settled()
-
     assert pod.hosted.raft.leads and status(pod.put()) is Status.UNAVAILABLE
     assert pod.hosted.snapshot_message(3) is None
     await pod.answer_again()

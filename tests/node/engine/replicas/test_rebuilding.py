@@ -15,13 +15,26 @@ from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.feeds import expiry, index_entries
 from stator_core.model.formats import change_format, item_format, transaction_format
+from stator_core.model.formats.entry_format import EntryKind
 from stator_core.problems import Cause
+from stator_core.raft.messages import (
+    NORMAL,
+    AppendEntries,
+    Entry,
+    Heartbeat,
+    RequestVote,
+    RequestVoteResponse,
+    SnapshotMetadata,
+)
+from stator_core.raft.refusals import EntriesLost, ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
+from stator_node.engine.storage.log_store import LogStore, read_replica
 from stator_node.engine.storage_node.partition_load import FOLLOWER_SECONDS
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
 from support.engine import rebuilding
+from support.engine.lone_pod import SETTINGS, on_lone_pod, settled
 from support.small_cluster import QUIET, QuietCluster
 
 DESCRIPTOR = new_partition(7, "Music", 1, WHOLE_SPACE, ("n1", "n2", "n3"))
@@ -375,3 +388,97 @@ async def test_a_leader_that_stops_hands_over_to_the_voter_that_is_not_rebuildin
         await leader.node.hand_over()
 
         assert whole.partitions[1].may_write and paused.partitions[1].rebuilding
+
+
+async def asks_for_votes(pod, last_index=90):
+    """Replica 3 campaigns for term 3. Return whether it gets the pre-vote and the vote."""
+    pod.is_answering, pre_vote = False, RequestVote(3, 1, 3, last_index, 2, pre_vote=True)
+    pod.receive(pre_vote)
+    await asyncio.sleep(SETTINGS.election_timeout / 1000)  # A Raft that starts refuses so long.
+    pod.sent.clear()
+    pod.receive(pre_vote)
+    await settled()
+    if any(isinstance(it, RequestVoteResponse) and it.vote_granted for it in pod.sent):
+        pod.receive(replace(pre_vote, pre_vote=False))
+        await settled()
+    return [it.vote_granted for it in pod.sent if isinstance(it, RequestVoteResponse)]
+
+
+@on_lone_pod
+async def test_a_witness_votes_only_once_every_earlier_write_is_durable(pod):
+    pod.is_answering, syncs = False, []
+    pod.host.sync.append = lambda *batch: syncs.append(batch)
+    pod.put()
+    await settled()
+    pod.hosted.propose_change(EntryKind.SCRUB, b"{}")
+    await settled()
+    del pod.host.sync.append
+    pod.host.rebuild(pod.hosted)
+
+    assert len(syncs) == 2
+    for batch in syncs:
+        assert await asks_for_votes(pod) == []
+        pod.host.sync.append(*batch)
+        await settled()
+    assert await asks_for_votes(pod) == [True, True]
+
+
+@pytest.mark.parametrize("damage, votes", [(ReplicaDamaged, [True, True]), (EntriesLost, [])])
+@on_lone_pod
+async def test_damage_stops_a_witness_and_lost_entries_keep_it_from_voting(pod, damage, votes):
+    pod.host.rebuild(pod.hosted)
+    pod.receive(RequestVote(3, 1, 3, 90, 2, pre_vote=True))
+
+    pod.hosted.note_damage(damage("a block"))
+
+    assert pod.hosted.witness.raft is None
+    await settled()
+    await pod.kill()
+    await pod.start()
+    assert await asks_for_votes(pod) == votes
+
+
+@on_lone_pod
+async def test_a_replica_that_has_never_had_a_state_is_no_witness(pod):
+    blank = pod.host.lifecycle.begin_empty(5, 1)
+    blank.begin_rebuilding(9)
+
+    pod.receive(RequestVote(3, 1, 3, 90, 2, pre_vote=True), 5)
+
+    assert blank.witness.raft is None
+
+
+@on_lone_pod
+async def test_a_witness_campaigns_for_a_candidate_that_is_behind_even_on_an_unfit_pod(pod):
+    pod.put()
+    await settled()
+    pod.host.is_unfit = True
+    pod.host.rebuild(pod.hosted)
+
+    assert await asks_for_votes(pod, pod.hosted.raft.last_index - 1) == [False]
+    assert any(isinstance(each, RequestVote) for each in pod.sent)
+
+
+@pytest.mark.parametrize("needed, needs", [(2, 80), (85, 85)])
+@on_lone_pod
+async def test_a_witness_that_skips_entries_needs_a_snapshot_that_covers_them(pod, needed, needs):
+    hosted = pod.hosted
+    hosted.begin_rebuilding(needed)
+    await asks_for_votes(pod)
+    pod.receive(Heartbeat(3, 1, 3, 0, 0))
+    await settled()
+
+    hosted.skip_log_to(3, SnapshotMetadata(80, 2, hosted.configuration), 0)
+
+    assert read_replica(pod.store, 1).needs_snapshot == needs
+    assert LogStore(pod.store, 1).last_index() == 80
+
+
+@on_lone_pod
+async def test_a_leader_that_lacks_a_committed_entry_is_reported(pod):
+    told, last = [], pod.hosted.raft.last_index
+    pod.host.on_diverged = told.append
+
+    pod.receive(AppendEntries(3, 1, 3, last - 1, 1, [Entry(last, 3, NORMAL, b"")], last, 0))
+
+    assert told == ["n3"]
