@@ -95,6 +95,12 @@ class ScriptedArchive:
     def save(self, table):
         self.tables[table.name] = table
 
+    def save_deleted(self, table):
+        self.deleted[table.identifier] = table
+
+    def kept(self):
+        return [each for each in self.deleted.values() if each.is_kept]
+
     def known_owner(self):
         return self.nodes_owner
 

@@ -1,22 +1,34 @@
 """A record that is lost or outdated learns from the store what must be kept."""
 
 import asyncio
+from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
 
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
 from stator_core.features.backups.archive.unsure_times import Unsure
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing
 from stator_node.features.backups.archive.management.finding import (
     compare_timeline,
     find_all,
     find_retained_points,
+    stored_end,
 )
 from stator_node.features.backups.archive.management.record import TimelineRecord
-from support.backups.scripted_archive import LINE, ScriptedArchive, store_base
+from support.backups.memory_store import requests_to
+from support.backups.scripted_archive import (
+    LINE,
+    ScriptedArchive,
+    cover,
+    store_base,
+    store_bundle,
+    store_segment,
+)
 from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
@@ -140,3 +152,104 @@ async def test_the_end_that_an_earlier_release_gave_a_window_is_kept():
     stored = objects.read_timeline(name, it.archive.objects[name])
     assert (stored.days, stored.left) == (5, 20)
     await it.halt()
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+@in_virtual_time
+async def test_a_damaged_timeline_stops_the_search_unless_the_record_knows_it(is_known):
+    it = ScriptedArchive()
+    it.record.save_owner("owner", is_lost=True)
+    it.archive.objects[objects.TIMELINES + LINE] = b"damaged"
+    if is_known:
+        it.record.save_timeline(TimelineRecord(LINE, TABLE))
+    with nullcontext() if is_known else pytest.raises(NotRestorable):
+        await find_all(it.record, it.archive, 99)
+    assert it.record.is_lost is not is_known
+
+
+@pytest.mark.parametrize(
+    "newer_by, ended, expected", [(1, 50, ("Known", 50)), (-1, 0, ("Music", 99))]
+)
+@in_virtual_time
+async def test_a_known_timeline_keeps_its_end_and_the_later_description(newer_by, ended, expected):
+    it, table = ScriptedArchive(), TABLE.changed(name="Known", revision=TABLE.revision + newer_by)
+    it.record.save_timeline(TimelineRecord(LINE, table, ended=ended))
+    store_timeline(it)
+    await find_all(it.record, it.archive, 99)
+    found = it.record.timelines[LINE]
+    assert (found.table.name, found.ended) == expected and found.days == 7
+
+
+def with_data(point):
+    """Return an archive that has the data of a recorded point, and no copy of it."""
+    it = ScriptedArchive()
+    store_timeline(it)
+    store_base(it.archive, 10, 20)
+    store_segment(it.archive, cover(0, 60))
+    it.record.save_retained_point(point)
+    return it
+
+
+BACKUP = RetainedPoint("b", Moment(LINE, 50), 50, TABLE, {"backup": {}}, whole_at=55)
+
+
+@pytest.mark.parametrize(
+    "point, whole_at",
+    [
+        (BACKUP, 60),
+        (replace(BACKUP, whole_at=0), 60),
+        (replace(BACKUP, whole_at=0, note={}), 60),
+        (replace(BACKUP, note={}), None),
+        (replace(BACKUP, whole_at=0, moment=Moment(LINE, 61)), 0),
+        (replace(BACKUP, moment=Moment("other/line", 50)), 55),
+    ],
+    ids=["whole", "waiting", "a job's", "released by its job", "without data", "another owner's"],
+)
+@in_virtual_time
+async def test_a_point_without_a_copy_is_judged_by_its_data(point, whole_at):
+    it = with_data(point)
+    await find_all(it.record, it.archive, 99)
+    found = it.record.retained_points.get("b")
+    assert (found and found.whole_at) == whole_at
+
+
+@in_virtual_time
+async def test_a_backup_that_only_bundles_complete_is_not_found_whole():
+    it = with_data(replace(BACKUP, whole_at=0, moment=Moment(LINE, 70)))
+    store_bundle(it.archive, 1, Part(LINE, cover(60, 80)))
+    await find_all(it.record, it.archive, 99)
+    assert it.record.retained_points["b"].whole_at == 0
+
+
+@in_virtual_time
+async def test_a_backup_that_is_deleted_while_its_data_is_read_does_not_come_back():
+    async def delete(_verb, name):
+        if "/changes/" in name and it.record.retained_points:
+            it.record.remove_retained_point("b")
+
+    it = with_data(BACKUP)
+    it.archive.before = delete
+    await find_all(it.record, it.archive, 99)
+    assert (it.record.retained_points, list(it.record.unpinned.values())) == ({}, ["b"])
+
+
+@in_virtual_time
+async def test_a_backup_that_the_record_and_its_copy_call_whole_is_not_read_again():
+    it = with_data(BACKUP)
+    await it.archive.put(objects.retained_point_name(BACKUP), objects.encode_retained_point(BACKUP))
+    requests = requests_to(it.archive)
+    await find_all(it.record, it.archive, 99)
+    assert [name for verb, name in requests if verb == "get"] == [objects.TIMELINES + LINE]
+    assert it.record.retained_points == {"b": BACKUP}
+
+
+@pytest.mark.parametrize("has_base", [True, False])
+@in_virtual_time
+async def test_a_timeline_without_its_object_has_no_end_and_is_broken_only_without_a_base(has_base):
+    it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord(LINE, TABLE, 7))
+    if has_base:
+        store_base(it.archive, 10, 20)
+    await compare_timeline(it.record, it.archive, LINE)
+    assert it.record.timelines[LINE].is_broken is not has_base
+    assert await stored_end(it.archive, LINE) == 0

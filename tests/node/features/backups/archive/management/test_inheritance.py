@@ -5,18 +5,21 @@ import asyncio
 import pytest
 
 from stator_core.errors import ServiceUnavailable
+from stator_core.features.backups.archive import bundles, objects, pool_objects
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.management import inheritance
 from stator_node.features.backups.archive.management.archive_manager import (
     ArchiveManager,
 )
-from stator_node.features.backups.archive.management.record import ArchiveRecord
-from stator_node.features.backups.archive.management.timeline_maintenance import TIDY_SECONDS
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.management.timeline_maintenance import DAY, TIDY_SECONDS
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.memory import MemoryItemStore
-from support.backups.archived_pool import ArchivedPool, in_virtual_time
+from support.backups.archived_pool import ArchivedPool
 from support.backups.memory_store import at_once
-from support.backups.scripted_archive import ScriptedArchive
+from support.backups.scripted_archive import ScriptedArchive, store_base
+from support.virtual_hosts import in_virtual_time, run
 
 DAY_SECONDS = 86_400
 
@@ -147,7 +150,7 @@ def test_without_the_store_the_list_is_unknown_until_it_is_back(outage):
         await asyncio.sleep(40)
         assert await statuses(heir) == {"later": "AVAILABLE"}
 
-    in_virtual_time(story)(None)
+    run(story())
 
 
 @in_virtual_time
@@ -224,3 +227,137 @@ def test_a_copy_that_shared_the_archive_with_the_predecessor_still_stops_removal
     former.save_sharing(1.0, None, is_shared=True)
     inheritance.copy_record(record, former, 1)
     assert record.is_shared and record.wary_seconds
+
+
+FORMER = "former/line"
+
+
+def predecessor(it):
+    """Return the disk and the record of a pool that had one window."""
+    former = ArchiveRecord(disk := MemoryItemStore())
+    former.save_owner("former")
+    former.save_timeline(TimelineRecord(FORMER, it.table, 1, ends_with_table=True))
+    return disk, former
+
+
+def point_of(it, name, note):
+    return RetainedPoint(name, Moment(FORMER, 5), 5, it.table, note)
+
+
+@in_virtual_time
+async def test_a_copy_has_the_backups_releases_and_ended_windows_but_no_points_of_jobs():
+    it = ScriptedArchive()
+    _, former = predecessor(it)
+    former.save_timeline(TimelineRecord("former/ended", it.table, 1, ended=7))
+    for name in ("backup", "deleted"):
+        former.save_retained_point(point_of(it, name, {"backup": {}}))
+    former.save_retained_point(point_of(it, "job", {}))
+    former.remove_retained_point("deleted")
+
+    inheritance.copy_record(it.record, former, 99)
+
+    record = ArchiveRecord(it.disk)
+    assert (record.owner, record.is_lost, record.spared_owners) == ("owner", True, ("former",))
+    ends = {name: (each.ended, each.ends_with_table) for name, each in record.timelines.items()}
+    assert ends == {FORMER: (99, False), "former/ended": (7, False)}
+    assert list(record.retained_points) == ["backup"]
+    assert (record.unpinned, record.is_shared) == ({"pins/former/deleted": "deleted"}, False)
+
+
+@in_virtual_time
+async def test_a_repeated_copy_undoes_nothing_that_the_pool_has_done_since():
+    it = ScriptedArchive()
+    _, former = predecessor(it)
+    for name in ("changed", "deleted"):
+        former.save_retained_point(point_of(it, name, {"backup": {}}))
+    inheritance.copy_record(it.record, former, 99)
+    it.record.save_retained_point(changed := point_of(it, "changed", {"backup": {"new": 1}}))
+    it.record.remove_retained_point("deleted")
+
+    inheritance.copy_record(it.record, former, 100)
+    assert it.record.retained_points == {"changed": changed}
+    assert (it.record.timelines[FORMER].ended, it.record.former_owners) == (99, ("former",))
+
+    it.record.save_owner("owner")
+    it.record.remove_timeline(FORMER)
+    inheritance.copy_record(it.record, former, 101)
+    assert not it.record.timelines and not it.record.is_lost
+
+
+@in_virtual_time
+async def test_a_predecessor_that_has_archived_nothing_leaves_nothing():
+    it = ScriptedArchive()
+    await it.manager.inherit(MemoryItemStore())
+    assert (it.record.former_owners, it.record.is_lost) == ((), False)
+
+
+@in_virtual_time
+async def test_an_inherited_timeline_is_taken_up_at_once_and_goes_as_soon_as_it_is_owned():
+    it = await ScriptedArchive().start()
+    disk, former = predecessor(it)
+    former.change_timeline(FORMER, days=0, began=1)
+    base = store_base(it.archive, 1, 2, timeline=FORMER)
+
+    await it.manager.inherit(disk)
+    await asyncio.sleep(1)
+    assert it.names(FORMER) == [base, objects.TIMELINES + FORMER]
+    it.manager.own_inherited()
+    await asyncio.sleep(1)
+    assert it.names(FORMER) == []
+
+
+def left_by_former(it, age_days):
+    """Store what belongs to no timeline. Return its bundle, claim and watermark, and its record."""
+    it.record.save_former_owners(["former"], spares=False)
+    stamp = it.shared.now() - int(age_days * DAY)
+    passing = {
+        bundles.bundle_name("former", 1, 1): b"",
+        objects.claim_name("former", 1, 1): b"",
+        pool_objects.watermark_name("former"): pool_objects.encode_watermark("former", {}),
+    }
+    it.archive.objects |= passing | {pool_objects.record_name("former", stamp): b""}
+    return sorted(passing), it.names("records/former")
+
+
+@pytest.mark.parametrize(
+    "age_days, line, days, has_records, is_remembered",
+    [
+        (35.01, "owner/line", 1, False, False),
+        (34.99, "owner/line", 1, True, True),
+        (35.01, FORMER, 0, False, True),
+        (35.01, FORMER, 1, True, True),
+    ],
+)
+@in_virtual_time
+async def test_a_former_owners_records_go_after_35_days_and_its_last_window(
+    age_days, line, days, has_records, is_remembered
+):
+    it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord(line, it.table, days))
+    _, records = left_by_former(it, age_days)
+    it.running = asyncio.create_task(inheritance.Inheritance(it.shared).run())
+    await asyncio.sleep(1)
+
+    assert it.names("former") == (records if has_records else [])
+    assert it.record.former_owners == (("former",) if is_remembered else ())
+
+
+@pytest.mark.parametrize("doubt", ["spared", "lost", "a copy", "an outage"])
+@in_virtual_time
+async def test_what_a_former_owner_has_left_stays_in_any_doubt_and_goes_once_that_ends(doubt):
+    it = ScriptedArchive()
+    passing, records = left_by_former(it, 40)
+    it.record.save_former_owners(["former"], spares=doubt == "spared")
+    it.record.save_owner("owner", is_lost=doubt == "lost")
+    it.archive.before = fail if doubt == "an outage" else at_once
+    if doubt == "a copy":
+        it.archive.objects[objects.claim_name("owner", 7, 1)] = b""
+    it.running = asyncio.create_task((heir := inheritance.Inheritance(it.shared)).run())
+    await asyncio.sleep(1)
+    assert it.names("former") == sorted(passing + records)
+
+    heir.own()
+    it.record.save_owner("owner")
+    it.archive.before = at_once
+    await asyncio.sleep(1 if doubt == "spared" else inheritance.RETRY_SECONDS)
+    assert bool(it.names("former")) is (doubt == "a copy")

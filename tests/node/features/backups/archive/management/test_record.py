@@ -7,7 +7,12 @@ import pytest
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.model.formats import item_format
-from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.management.record import (
+    UNKNOWN_HOME,
+    ArchiveRecord,
+    Home,
+    TimelineRecord,
+)
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.engine.scripted_links import music
@@ -87,3 +92,64 @@ def test_a_record_of_another_version_is_refused(disk):
     disk.write([("meta", key, item_format.encode(key, b'{"version":2}', 13, 0))], sync=True)
     with pytest.raises(ValueError, match="not of version 1"):
         ArchiveRecord(disk)
+
+
+def test_former_owners_sharing_and_stores_are_durable_and_no_change_undoes_another(disk):
+    record, home = ArchiveRecord(disk), Home("here", "s3", has_archive=True)
+    assert (record.owners, record.stores, record.home, record.is_shared) == ((), [], None, False)
+    record.save_owner("owner")
+    record.save_claims([], 0)
+    for it in (record, after_a_crash(disk)):
+        assert (it.owners, it.is_lost, it.spares_former) == (("owner",), False, False)
+        assert (it.home, it.is_shared) == (None, False)
+
+    record.save_former_owners(["former"], spares=True)
+    record.save_owner("owner", is_lost=True)
+    record.save_sharing(9.0, home, is_shared=True)
+    record.save_claims([(7, 8)], 5.0)
+    record.save_stores(["store"])
+    for it in (record, after_a_crash(disk)):
+        assert (it.owners, it.spared_owners) == (("owner", "former"), ("former",))
+        assert (it.home, it.is_shared, it.stores) == (home, True, ["store"])
+
+    record.save_former_owners(["former"], spares=False)
+    for it in (record, after_a_crash(disk)):
+        assert (it.former_owners, it.spared_owners, it.is_lost) == (("former",), (), True)
+
+
+def test_an_inherited_points_copy_is_deleted_under_its_former_owner(disk):
+    record = ArchiveRecord(disk)
+    record.save_owner("heir")
+    record.save_former_owners(["owner"], spares=True)
+    record.save_retained_point(POINT)
+    record.remove_retained_point("backup")
+    assert after_a_crash(disk).unpinned == {COPY: "backup"}
+
+
+def test_a_forgotten_point_leaves_no_trace(disk):
+    record = ArchiveRecord(disk)
+    record.save_retained_point(POINT)
+    record.forget_retained_point("backup")
+    for it in (record, after_a_crash(disk)):
+        assert it.retained_points == it.unpinned == {}
+
+
+def test_a_tables_new_revision_is_recorded_though_nothing_else_has_changed(disk):
+    record = ArchiveRecord(disk)
+    record.save_timeline(TimelineRecord(LINE, POINT.table))
+    record.change_timeline(LINE, table=POINT.table.changed(revision=9))
+    assert after_a_crash(disk).timelines[LINE].table.revision == 9
+
+
+@pytest.mark.parametrize(
+    "last, has_archive, may_share",
+    [
+        (None, False, False),
+        (Home("there", "other"), False, False),
+        (Home("there", "s3"), False, True),
+        (UNKNOWN_HOME, False, True),
+        (UNKNOWN_HOME, True, False),
+    ],
+)
+def test_a_directory_that_has_run_elsewhere_may_share_its_archive(last, has_archive, may_share):
+    assert Home("here", "s3", has_archive).may_share_with(last) is may_share

@@ -133,3 +133,82 @@ async def test_the_stores_points_are_read_at_the_start_and_after_another_manager
     for it.alone, claims.sightings, reads in steps:
         await points.sweep(0)
         assert len(requests) == reads
+
+
+@in_virtual_time
+async def test_a_copy_is_rewritten_only_once_and_not_beside_another_manager(it):
+    await it.points.verify(POINT)
+    it.points.give(POINT.name, "red")
+    requests = requests_to(it.archive)
+    for it.alone, puts in ((False, 0), (True, 1), (True, 1)):
+        await it.points.sweep(1)
+        assert sum(verb == "put" for verb, _ in requests) == puts
+
+
+@in_virtual_time
+async def test_a_waiting_point_gets_its_copy_only_when_it_is_whole_and_with_its_new_owner(it):
+    it.points.give(POINT.name, "red")
+    await it.points.sweep(1)
+    assert not it.archive.objects
+    await it.points.verify(*it.points.waiting_on("owner/line"))
+    assert (await it.points.until_whole("backup")).table.owner == "red" and it.archive.objects
+
+
+@in_virtual_time
+async def test_a_new_note_reaches_the_record_and_the_copy(it):
+    await it.points.verify(POINT)
+    await it.points.change_note(it.record.retained_points["backup"], {"new": 1})
+    copy = objects.read_retained_point(*it.archive.objects.popitem())
+    assert copy.note == it.record.retained_points["backup"].note == {"new": 1}
+
+
+@in_virtual_time
+async def test_a_second_check_fails_only_whole_backups_and_none_for_a_missing_key(it):
+    def lack_the_key():
+        raise NotRestorable("no key") from KeyMissing()
+
+    for name, note, whole_at in (("whole", {"backup": {}}, 55), ("job", {}, 55)):
+        it.record.save_retained_point(replace(POINT, name=name, note=note, whole_at=whole_at))
+    it.points.add(replace(POINT, note={"backup": {}}))
+    for it.meanwhile, it.in_segments, whole_at in ((lack_the_key, True, 55), (int, False, 0)):
+        await it.points.check_backups()
+        found = {name: each.whole_at for name, each in it.record.retained_points.items()}
+        assert found == {"backup": 0, "whole": whole_at, "job": 55}
+    assert [name for name in found if it.points.failure_of(name)] == ["whole"]
+
+
+@in_virtual_time
+async def test_backups_are_checked_from_the_newest_to_the_oldest(it):
+    for stamp in (2, 3, 1):
+        moment = Moment("owner/line", stamp)
+        it.record.save_retained_point(
+            RetainedPoint(f"{stamp}", moment, 1, music(), {"backup": {}}, 9)
+        )
+    await it.points.check_backups()
+    assert list(it.archive.objects) == [f"pins/owner/{stamp}" for stamp in (3, 2, 1)]
+
+
+@in_virtual_time
+async def test_a_point_that_the_record_has_found_whole_ends_the_wait_and_a_failed_one_stays_so(it):
+    it.points.add(failed := replace(POINT, name="failed"))
+    it.points.fail(failed, "why")
+    waiting = asyncio.create_task(it.points.until_whole("backup"))
+    await asyncio.sleep(0)
+    it.record.save_retained_point(replace(POINT, whole_at=60))
+    it.points.follow_record()
+    assert (await asyncio.wait_for(waiting, 1)).whole_at == 60 and not it.points.waiting
+
+
+@in_virtual_time
+async def test_a_released_copy_stays_while_its_owner_is_spared_or_the_record_is_incomplete(it):
+    await it.points.verify(POINT)
+    it.record.save_owner("heir")
+    it.record.save_former_owners(["owner"], spares=True)
+    it.points.remove("backup")
+    assert await it.points.sweep(0) and it.archive.objects
+
+    it.record.save_former_owners(["owner"], spares=False)
+    it.record.save_owner("heir", is_lost=True)
+    assert not await it.points.sweep(0) and it.archive.objects
+    it.record.save_owner("heir")
+    assert await it.points.sweep(0) and not it.archive.objects and not it.record.unpinned

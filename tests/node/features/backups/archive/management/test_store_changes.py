@@ -7,12 +7,17 @@ import pytest
 
 from simulation.product.steps.cluster import skip_time
 from simulation.product.stories import KEYS, also, follow, item_of  # noqa: F401
+from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
 from stator_core.features.backups.archive.timelines import Moment
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.object_store.store import OpenStore
 from stator_node.features.backups.archive.management.record import ArchiveRecord
+from stator_node.features.backups.archive.management.store_changes import UNNAMED
 from stator_node.features.backups.archive.reading.reader import Reader
-from support.backups.memory_store import MemoryStore
+from support.backups.memory_store import MemoryStore, at_once
+from support.backups.scripted_archive import ScriptedArchive, store_base
+from support.virtual_hosts import in_virtual_time
 
 ON = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
 
@@ -206,3 +211,117 @@ def test_an_archive_whose_store_is_not_on_record_is_checked(follow, nodes, is_mo
         assert ((await window(pool))[0] > earliest) == is_moved
 
     follow(story, nodes)
+
+
+async def in_old_store():
+    it = ScriptedArchive()
+    it.manager.store_changes.in_use = lambda: {"old-1"}
+    await it.start(days=1)
+    assert it.record.stores == ["old-1"]
+    return it, it.table.archive_timeline
+
+
+async def name_stores(it, *stores, seconds=2):
+    it.manager.store_changes.in_use = lambda: set(stores)
+    it.shared.news.set()
+    await asyncio.sleep(seconds)
+
+
+@pytest.mark.parametrize(
+    "named, recorded, trouble",
+    [
+        (["new-1"], ["new-1"], None),
+        (["old-1", "old-2"], ["old-1", "old-2"], None),
+        (["new-1", "old-1"], ["new-1", "old-1"], "StoresDiffer"),
+        (["new-1", UNNAMED], ["new-1", "old-1"], None),
+    ],
+)
+@in_virtual_time
+async def test_a_store_is_recorded_as_the_only_one_once_all_name_it(named, recorded, trouble):
+    it, line = await in_old_store()
+    await name_stores(it, *named)
+    assert (it.record.stores, it.table.archive_timeline) == (recorded, line)
+    assert (it.manager.status()["trouble"] or {}).get("reason") == trouble
+
+
+@pytest.mark.parametrize("lost", ["/slices/", "/bases/", "/changes/"])
+@in_virtual_time
+async def test_a_new_store_that_lacks_an_object_ends_the_window_and_fails_the_backup(lost):
+    it, line = await in_old_store()
+    await it.manager.retain_now("b", it.table, {"backup": {}})
+    await it.manager.until_whole("b")
+    for name in it.names(lost):
+        del it.archive.objects[name]
+    await name_stores(it, "new-1")
+    assert it.record.timelines[line].is_broken and it.table.archive_timeline != line
+    assert it.manager.failure_of("b") and it.record.stores == ["new-1"]
+
+
+@pytest.mark.parametrize(
+    "lost, earliest, is_broken",
+    [
+        (None, 15, False),
+        (10, 15, True),
+        (30, 15, True),
+        (30, 45, True),
+        (10, 45, False),
+        (30, 60, False),
+    ],
+)
+@in_virtual_time
+async def test_each_base_that_serves_the_window_is_checked_and_no_other(lost, earliest, is_broken):
+    it, line = await in_old_store()
+    for began in (10, 30, 50):
+        missing = [Slice("missing", b"", b"", 0, 0)] if began == lost else []
+        store_base(it.archive, began, began + 1, *missing, timeline=line)
+    it.record.change_timeline(line, earliest=earliest)
+    await name_stores(it, "new-1")
+    assert (it.record.timelines[line].is_broken, it.record.stores) == (is_broken, ["new-1"])
+
+
+@pytest.mark.parametrize("failure", [StoreFailed, KeyMissing])
+@in_virtual_time
+async def test_a_check_that_cannot_read_gives_nothing_up_and_is_repeated(failure):
+    async def fail(verb, _name):
+        if verb == "get":
+            raise failure("not now")
+
+    it, line = await in_old_store()
+    it.archive.before = fail
+    await name_stores(it, "new-1")
+    assert it.record.stores == ["new-1", "old-1"] and it.manager.status()["trouble"]
+    it.archive.before = at_once
+    await asyncio.sleep(3)
+    assert (it.record.stores, it.table.archive_timeline) == (["new-1"], line)
+    assert it.manager.status()["trouble"] is None
+
+
+@in_virtual_time
+async def test_a_check_waits_for_the_partitions_and_ends_when_the_stores_change_again():
+    it, line = await in_old_store()
+    it.is_silent = True
+    await name_stores(it, "new-1")
+    assert it.record.stores == ["new-1", "old-1"]
+    await name_stores(it, "old-1", UNNAMED)
+    it.is_silent = False
+    await asyncio.sleep(2)
+    assert (it.record.stores, it.table.archive_timeline) == (["new-1", "old-1"], line)
+
+
+@in_virtual_time
+async def test_a_check_does_not_wait_for_a_table_that_has_gone():
+    it, line = await in_old_store()
+    it.is_silent = True
+    await name_stores(it, "new-1")
+    it.tables.clear()
+    await asyncio.sleep(1)
+    assert (it.record.stores, it.record.timelines[line].is_broken) == (["new-1"], False)
+
+
+@in_virtual_time
+async def test_a_window_from_before_any_store_was_recorded_is_checked():
+    it = await ScriptedArchive().start(days=1)
+    line = it.table.archive_timeline
+    del it.archive.objects[it.names("/slices/")[0]]
+    await name_stores(it, "new-1")
+    assert it.record.timelines[line].is_broken

@@ -6,12 +6,20 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 from stator_core.errors import ServiceUnavailable
-from stator_node.features.backups.archive.management.stored_windows import REUSE_SECONDS
+from stator_core.features.backups.archive.timelines import Moment
+from stator_node.features.backups.archive.management.stored_windows import (
+    OVERDUE_WAIT_SECONDS,
+    RETRY_SECONDS,
+    REUSE_SECONDS,
+    WAIT_SECONDS,
+)
 from stator_node.features.backups.archive.management.timeline_maintenance import SILENT_SECONDS
+from stator_node.features.backups.archive.reading.reader import Reader
 from support.backups.archived_pool import ArchivedPool
 from support.backups.archived_table import away
 from support.backups.memory_store import MemoryStore, at_once, requests_to
 from support.backups.restoring import LATEST, Restoring
+from support.backups.scripted_archive import ScriptedArchive
 from support.one_node import item
 from support.small_cluster import QuietCluster
 from support.virtual_hosts import in_virtual_time
@@ -229,3 +237,81 @@ async def test_a_client_that_polls_causes_few_bundles_and_nothing_that_lasts():
         await asyncio.sleep(0.1)
 
     assert len(requests) <= 10 and all(name.startswith("bundles/") for _, name in requests)
+
+
+async def scripted():
+    """Return an archive with a window, and the list of the confirmations that it is asked for."""
+    it, asked = await ScriptedArchive().start(days=1), []
+    stored_covers = it.stored_covers
+    it.stored_covers = lambda *given: asked.append(given) or stored_covers(*given)
+    return it, asked
+
+
+async def seconds_to_refresh(it, **options):
+    began = it.clock.monotonic()
+    await it.manager.refresh_windows([it.table], **options)
+    return it.clock.monotonic() - began
+
+
+@in_virtual_time
+async def test_a_recent_confirmation_serves_those_who_may_reuse_it():
+    it, asked = await scripted()
+    await asyncio.gather(seconds_to_refresh(it), seconds_to_refresh(it))
+    await asyncio.sleep(REUSE_SECONDS - 0.1)
+    assert (await seconds_to_refresh(it), len(asked)) == (0, 1)
+    assert await seconds_to_refresh(it, may_reuse=False) < 0.1 and len(asked) == 2
+    assert await seconds_to_refresh(it, may_reuse=False) < 0.1 and len(asked) == 3
+    await asyncio.sleep(REUSE_SECONDS)
+    assert await seconds_to_refresh(it) < 0.1 and len(asked) == 4
+
+
+@in_virtual_time
+async def test_only_the_first_request_waits_long_for_a_confirmation_that_fails():
+    it, asked = await scripted()
+    working = it.stored_covers
+    for _ in range(2):
+        it.stored_covers = lambda *given: asyncio.sleep(0, asked.append(given) or {})
+        asked.clear()
+        assert await seconds_to_refresh(it) == pytest.approx(WAIT_SECONDS, abs=0.02)
+        assert len(asked) == pytest.approx(WAIT_SECONDS / RETRY_SECONDS, abs=1)
+        assert await seconds_to_refresh(it) == pytest.approx(OVERDUE_WAIT_SECONDS, abs=0.02)
+        it.stored_covers = working
+        await asyncio.sleep(RETRY_SECONDS)
+        assert await seconds_to_refresh(it) < 0.1
+        await asyncio.sleep(REUSE_SECONDS)
+
+
+@pytest.mark.parametrize("lack", ["a report", "a sound beginning"])
+@in_virtual_time
+async def test_no_confirmation_is_asked_for_that_cannot_succeed(lack):
+    it, asked = await scripted()
+    it.is_silent = lack == "a report"
+    if not it.is_silent:
+        it.record.change_timeline(it.table.archive_timeline, whole_from=0)
+    await asyncio.sleep(1)
+    await seconds_to_refresh(it)
+    assert asked == []
+
+
+@in_virtual_time
+async def test_a_request_stops_waiting_when_recovery_is_switched_off():
+    it, _ = await scripted()
+    it.is_silent = True
+    waiting = asyncio.create_task(seconds_to_refresh(it))
+    await asyncio.sleep(0.1)
+    it.save(it.table.changed(recovery_days=0))
+    assert await waiting < 0.2
+
+
+@in_virtual_time
+async def test_beside_a_copy_only_segments_confirm_a_time():
+    it, asked = await scripted()
+    it.record.save_claims(it.record.claims, 3_600)
+    now = it.shared.now()
+    assert await seconds_to_refresh(it) < 0.1 and asked == []
+    shown = it.manager.stored_window(it.table)
+    assert await Reader(it.archive).whole_at(Moment(shown.timeline, shown.latest)) >= now
+
+    it.reported = {"watermark": shown.latest}
+    await seconds_to_refresh(it, may_reuse=False)
+    assert it.manager.stored_window(it.table).latest == shown.latest >= now

@@ -32,13 +32,18 @@ def test_the_changes_of_one_item_become_one(is_encrypted, tmp_path):
 
         assert list(items.between(A, B + b"0")) == [(A, b"0", b"3", 3), (B, b"", b"b", 5)]
 
+        later = [Change(6, 0, B, b"b", b"later"), Change(7, 0, B + b"0", b"old", b"later")]
+        items.note(later, only_old=True)
+        found = [(each.old, each.stamp) for each in items.between(B, B + b"1")]
+        assert found == [(b"", 5), (b"old", 0)]
+
 
 @pytest.mark.parametrize("is_encrypted", [False, True])
 def test_sorting_stops_before_it_fills_the_disk(is_encrypted, tmp_path, monkeypatch):
     file, cipher = tmp_path / "file", SimpleNamespace(encrypt=bytes, decrypt=bytes)
     change, free = (
         Change(1, 0, A, b"old", b"next"),
-        iter([SPARED_MEBIBYTES << 20, (SPARED_MEBIBYTES << 20) - 1]),
+        iter([(SPARED_MEBIBYTES << 20) + reserve for reserve in (100, 99)]),
     )
     monkeypatch.setattr(changed_items, "LOOK_BYTES", 2 * len(A + b"old" + b"next"))
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=next(free)))
@@ -46,7 +51,9 @@ def test_sorting_stops_before_it_fills_the_disk(is_encrypted, tmp_path, monkeypa
     with closing(ChangedItems(None)) as in_memory:
         in_memory.note([change] * 9)
     with closing(
-        EncryptedChangedItems(file, cipher) if is_encrypted else ChangedItems(file)
+        EncryptedChangedItems(file, cipher, lambda: 100)
+        if is_encrypted
+        else ChangedItems(file, lambda: 100)
     ) as items:
         items.note([change] * 5)
         with pytest.raises(OSError, match="too little room"):

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.clock import last_stamp_at, milliseconds_of
 from stator_core.features.backups.archive import pool_objects
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.management.record import TimelineRecord
@@ -75,8 +76,8 @@ async def test_a_pool_removes_its_own_after_35_days_and_never_another_s():
     assert pool.names("records/") == sorted(others + own[1:])
 
 
-async def archiving(it, *, is_asked_for=True):
-    records = ControlRecords({}, PoolKey(), "1" * 12, "a test")
+async def archiving(it, *, is_asked_for=True, kinds=None):
+    records = ControlRecords(kinds or {}, PoolKey(), "1" * 12, "a test")
     it.running = asyncio.create_task(
         RecordArchiver(it.manager, records, is_asked_for=is_asked_for).run()
     )
@@ -151,3 +152,79 @@ async def test_a_cover_that_the_newest_record_does_not_vouch_for_takes_no_writes
     await pool.restore_all()
 
     assert await pool.keys("Music") == ["first", "later"]
+
+
+def newest_record(it):
+    name = it.names("records/")[-1]
+    return pool_objects.read_record(
+        "owner", *pool_objects.stamps_in([name]), it.archive.objects[name]
+    )
+
+
+def change_catalog(it, name):
+    it.save(it.table.changed(name=name))
+    it.on_changed()
+    return it.shared.now()
+
+
+@in_virtual_time
+async def test_records_count_as_complete_only_up_to_the_first_change_that_none_has():
+    await archiving(it := ScriptedArchive())
+    assert it.records_until() == last_stamp_at(milliseconds_of(it.shared.now()))
+    it.archive.before, first = away, change_catalog(it, "Films")
+    await asyncio.sleep(2)
+    last = change_catalog(it, "Books")
+    assert it.records_until() == first - 1
+
+    it.archive.before = at_once
+    await asyncio.sleep(1)
+    record = newest_record(it)
+    assert (record.changed, record.is_covered, len(record.tables)) == ((first, last), True, 3)
+    assert it.records_until() > last
+
+
+@in_virtual_time
+async def test_a_change_during_a_put_is_left_to_the_next_record():
+    async def change_meanwhile(_verb, _name):
+        it.archive.before = at_once
+        times.append(change_catalog(it, "Books"))
+
+    await archiving(it := ScriptedArchive())
+    it.archive.before, times = change_meanwhile, [change_catalog(it, "Films")]
+    await asyncio.sleep(1)
+    assert it.records_until() == times[1] - 1
+    least = newest_record(it).stamp + 1
+    await asyncio.sleep(1)
+    assert newest_record(it).changed == (least, least)
+
+
+def policies(offered, watchers):
+    """Return kinds of records, of which only the policies guard items."""
+    return {
+        kind: SimpleNamespace(offer=offered[kind].copy, watch=watch, is_secret=False)
+        for kind, watch in (("policies", watchers.append), ("notes", None))
+    }
+
+
+@pytest.mark.parametrize("changed", [None, "notes", "policies", "tables", "damaged"])
+@in_virtual_time
+async def test_after_a_start_what_guards_items_may_have_changed_since_the_last_record(changed):
+    offered, watchers = {"policies": {"a": 1}, "notes": {"a": 1}}, []
+    await archiving(it := ScriptedArchive(), kinds=policies(offered, watchers))
+    last = newest_record(it).stamp
+    await it.halt()
+    offered.get(changed, {})["b"] = 2
+    if changed == "tables":
+        it.tables.clear()
+    if changed == "damaged":
+        it.archive.objects[it.names("records/")[-1]] += b"!"
+
+    it.archive.before, began = away, it.shared.now()
+    await archiving(it, kinds=policies(offered, watchers))
+    assert it.records_until() == 0
+    it.archive.before = at_once
+    await asyncio.sleep(1)
+    assert newest_record(it).changed == (None if changed in (None, "notes") else (last + 1, began))
+
+    watchers[-1]()
+    assert it.records_until() == it.shared.now() - 1
