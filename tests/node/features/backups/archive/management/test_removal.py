@@ -6,6 +6,7 @@ import itertools
 import pytest
 
 from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_node.features.backups.archive.management.record import (
     ArchiveRecord,
     Home,
@@ -272,3 +273,41 @@ async def test_a_deleted_item_leaves_the_store_within_twice_the_window(days, hou
         await it.put("a" * is_busy, str(passed))
         await hours_pass(hours)
     assert passed > 24 * days
+
+
+@in_virtual_time
+async def test_a_take_over_at_a_copys_first_start_holds():
+    it, claims = claiming()
+    it.record.save_sharing(0, Home("here", "s3"), is_shared=False)
+    claims.home = Home("copy", "s3")
+    await claims.take_over()
+    claims.check_unshared()
+    assert it.record.wary_seconds == WARY_SECONDS
+
+
+@in_virtual_time
+async def test_the_backups_of_each_other_manager_are_adopted_before_removal_goes_on():
+    it, claims = claiming()
+    for run_id in (7, 8):
+        assert await it.shared.retained_points.sweep(0)
+        point = RetainedPoint(f"of {run_id}", Moment(LINE, 5), 5, it.table)
+        await it.archive.put(
+            objects.retained_point_name(point), objects.encode_retained_point(point)
+        )
+        await it.archive.put(objects.claim_name("owner", run_id, 1), b"")
+        await claims.take_over()
+        await claims.keep_up()
+        await asyncio.sleep(WARY_SECONDS + 1)
+        await claims.keep_up()
+        assert await it.shared.retained_points.sweep(0) and point.name in it.record.retained_points
+
+
+@in_virtual_time
+async def test_the_segments_of_a_window_are_not_listed_to_their_end():
+    archive = MemoryBucket()
+    store_base(archive, 1, 2)
+    for after in range(50):
+        store_segment(archive, cover(after, after + 1))
+    requests = requests_to(archive)
+    await remove_unneeded(archive, keeping(LINE, (2, retention.FOREVER)), taken_from=1)
+    assert requests.count(("list", objects.segments_of(LINE))) == 2

@@ -15,7 +15,8 @@ from stator_node.engine.object_store.store import OpenStore
 from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.management.store_changes import UNNAMED
 from stator_node.features.backups.archive.reading.reader import Reader
-from support.backups.memory_store import MemoryStore, at_once
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryStore, at_once, requests_to
 from support.backups.scripted_archive import ScriptedArchive, store_base
 from support.virtual_hosts import in_virtual_time
 
@@ -325,3 +326,26 @@ async def test_a_window_from_before_any_store_was_recorded_is_checked():
     del it.archive.objects[it.names("/slices/")[0]]
     await name_stores(it, "new-1")
     assert it.record.timelines[line].is_broken
+
+
+@in_virtual_time
+async def test_a_store_that_is_on_record_is_not_checked_at_a_start():
+    it, _ = await in_old_store()
+    await it.halt()
+    it.load()
+    requests = requests_to(it.archive)
+    it.manager.store_changes.in_use = lambda: {"old-1"}
+    await it.start()
+    await asyncio.sleep(1)
+    assert not [name for verb, name in requests if verb == "get" and "/bases/" in name]
+
+
+@in_virtual_time
+async def test_a_check_that_is_overtaken_takes_its_trouble_with_it():
+    it, _ = await in_old_store()
+    it.archive.before = away
+    await name_stores(it, "new-1")
+    assert it.manager.status()["trouble"]
+    it.archive.before = at_once
+    await name_stores(it, "new-1", UNNAMED, seconds=0.1)
+    assert it.manager.status()["trouble"] is None

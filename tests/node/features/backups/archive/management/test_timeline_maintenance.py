@@ -31,6 +31,7 @@ from stator_node.features.backups.archive.partitions import Progress
 from stator_node.memory import MemoryItemStore
 from support.backups.archived_table import away
 from support.backups.memory_store import MemoryBucket, requests_to
+from support.deleted_tables.kept_tables import kept
 from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
@@ -74,7 +75,8 @@ class Timeline:
     def waiting_on(self, _line):
         return self.waiting
 
-    async def verify(self, point, _cause):
+    async def verify(self, point, cause):
+        self.cause = cause
         self.whole.append(point.name)
         return True
 
@@ -269,10 +271,10 @@ async def test_a_base_resumes_after_its_last_slice_and_ends_at_their_greatest_st
         await it.work._take_base(TABLE)
     await it.work._take_base(TABLE)
 
-    kept = it.work.kept
+    record = it.work.kept
     assert [each.start for each in objects.read_base(*it.archive.objects.popitem())] == keys[:3]
-    assert (kept.based, kept.base_bytes, kept.weight) == (BEGAN + 9, 30, 0)
-    assert kept.has_changed is has_changed
+    assert (record.based, record.base_bytes, record.weight) == (BEGAN + 9, 30, 0)
+    assert record.has_changed is has_changed
 
 
 @pytest.mark.parametrize("based, failures", [(0, ["damaged"]), (BEGAN, [])])
@@ -360,6 +362,7 @@ async def test_a_point_in_an_ended_window_gets_its_segments_from_bundles(
     it.waiting = [RetainedPoint("backup", Moment(LINE, BEGAN + 9), BEGAN + 9, TABLE)]
     await it.step(0, BEGAN + 9 * is_fed)
     assert (it.whole, len(written)) == (["backup"], repairs)
+    assert it.cause == ("" if is_fed else timeline_maintenance.CUT_OFF)
 
 
 @pytest.mark.parametrize("is_fed, days, spared", [(True, 0, BEGAN), (False, 1, FOREVER - 1)])
@@ -485,3 +488,44 @@ async def test_a_segment_that_is_written_during_a_base_calls_for_one_more_base(i
     it.write_slice = beside_a_segment
     await it.work._take_base(TABLE)
     assert it.work.kept.has_changed
+
+
+@pytest.mark.parametrize(
+    "table, days, has_recovery, by_name",
+    [
+        (TABLE.changed(recovery_days=1), 1, True, True),
+        (TABLE, 0, False, False),
+        (kept(TABLE.changed(recovery_days=1)), 1, True, False),
+        (TABLE.changed(recovery_days=1, archive_timeline="owner/next"), 1, False, False),
+    ],
+)
+def test_a_restore_of_the_pool_needs_only_the_windows_that_living_tables_feed(
+    it, table, days, has_recovery, by_name
+):
+    it.tables["Music"] = table
+    it.record.change_timeline(LINE, days=days)
+    assert (it.work.has_recovery(), it.work.has_recovery_by_name()) == (has_recovery, by_name)
+
+
+@in_virtual_time
+async def test_bases_count_as_finished_once_there_is_one_and_no_other_is_under_way(it):
+    write_slice = it.write_slice
+    it.record.change_timeline(LINE, based=0)
+    for _ in range(2):
+        it.write_slice = lambda *_: away("put", "a slice")
+        assert it.work.has_finished_bases() is bool(it.work.kept.based)
+        with pytest.raises(StoreFailed):
+            await it.work._take_base(TABLE)
+        assert not it.work.has_finished_bases()
+        it.write_slice = write_slice
+        await it.work._take_base(TABLE)
+
+
+@in_virtual_time
+async def test_only_changes_since_a_base_began_weigh_towards_the_next(it):
+    it.work.receive([report_of_all(size=100)])
+    await it.work._take_base(TABLE)
+    it.work.receive([report_of_all(size=7)])
+    await it.step(0.1, BEGAN)
+    assert it.work.kept.weight == 7
+    assert objects.read_timeline(*it.archive.objects.popitem()).left == 0

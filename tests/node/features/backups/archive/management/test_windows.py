@@ -18,6 +18,7 @@ from stator_node.features.backups.archive.management.record import TimelineRecor
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     CUT_OFF,
 )
+from stator_node.features.backups.archive.partitions import Progress
 from support.backups.archived_table import away
 from support.backups.scripted_archive import LINE, ScriptedArchive
 from support.deleted_tables.kept_tables import deleting, kept, undeleted
@@ -81,11 +82,13 @@ async def test_the_window_of_a_table_that_goes_without_a_last_backup_stays_for_i
 @in_virtual_time
 async def test_no_window_is_closed_by_a_record_that_is_incomplete():
     it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord("owner/closed", it.table))
     it.record.save_timeline(TimelineRecord(LINE, it.table, 1, ended=5, ends_with_table=True))
     for is_lost, days in ((True, 1), (False, 0)):
         it.record.save_owner("owner", is_lost=is_lost)
         it.manager.end_windows()
         assert it.record.timelines[LINE].days == days
+    assert not it.record.timelines["owner/closed"].ended
 
 
 @in_virtual_time
@@ -213,6 +216,7 @@ async def test_the_shown_window_ends_where_the_store_is_known_to_end():
 
     it.record.change_timeline(line, is_broken=True)
     assert it.manager.stored_window(it.table) is None
+    assert it.manager.stored_window(it.table.changed(identifier=9)) is None
 
 
 @in_virtual_time
@@ -221,6 +225,7 @@ async def test_after_a_start_the_latest_time_is_refused_until_the_partitions_con
     await it.halt()
     it.load()
     window = it.manager.window(it.table)
+    assert it.manager.stored_window(it.table) is None
     assert it.manager.is_latest_forgotten(window) and it.manager.is_latest_expected(window)
     await it.start()
     await asyncio.sleep(1)
@@ -229,6 +234,7 @@ async def test_after_a_start_the_latest_time_is_refused_until_the_partitions_con
         it.manager.check_latest_known(it.table, window)
 
     await asyncio.sleep(2)
+    it.clock.ahead = 600
     it.manager.check_latest_known(it.table, window)
     assert it.manager.stored_window(it.table) and not it.manager.is_latest_expected(window)
 
@@ -259,3 +265,40 @@ async def test_a_window_without_a_base_passes_for_the_latest_state_only_for_five
     it.clock.ahead = 300
     with pytest.raises(ServiceUnavailable, match=rf"{NO_BASE} \(the store does not answer\)"):
         it.manager.check_latest_known(it.table, window)
+
+
+@pytest.mark.parametrize("is_lost", [True, False])
+@in_virtual_time
+async def test_a_table_that_is_being_deleted_gives_up_only_a_timeline_that_is_lost(is_lost):
+    it, line = await with_a_window()
+    it.save(deleting(it.table))
+    it.reported = Progress.of_lost(line)._asdict() if is_lost else {"gives_up": True}
+    await asyncio.sleep(1)
+    assert (it.table.archive_timeline != line) is is_lost
+
+
+@in_virtual_time
+async def test_the_status_awaits_no_report_of_a_deleted_table():
+    it, line = await with_a_window()
+    await it.halt()
+    living = it.table.changed(name="Films", identifier=9, table_id="films")
+    delete(it)
+    it.record.change_timeline(line, table=it.kept()[0].unarchived())
+    it.load()
+    it.save(it.manager.with_recovery(living, 1))
+    progress = it.progress
+    it.progress = lambda owner, asked, interval: progress(
+        owner, {name: each for name, each in asked.items() if name != line}, interval
+    )
+    await it.start()
+    assert it.manager.status()["awaited"] is None
+
+
+@in_virtual_time
+async def test_a_copy_is_named_in_the_status_from_the_start_and_until_the_take_over():
+    it = ScriptedArchive()
+    it.record.save_sharing(3_600, None, is_shared=True)
+    await it.start()
+    assert it.manager.status()["trouble"]["reason"] == "ArchiveShared"
+    await it.manager.take_over()
+    assert it.manager.status()["trouble"] is None

@@ -13,7 +13,7 @@ from stator_core.clock import stamp_at
 from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive import objects, pool_objects, retention
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.timelines import Moment, Timeline
 from stator_core.features.backups.archive.unsure_times import Unsure
@@ -325,3 +325,28 @@ async def test_what_a_base_has_from_after_the_moment_is_undone(changes, moment, 
 async def test_a_moment_within_a_base_needs_the_changes_up_to_the_bases_end():
     with pytest.raises(NotRestorable, match="lacks the segment"):
         await Reader(short_history(until=9)).whole_at(Moment(LINE, 6))
+
+
+@in_virtual_time
+async def test_the_records_are_complete_as_far_as_a_bundle_says():
+    store = MemoryBucket()
+    assert await Reader(store).records_until("owner") == 0
+    for number, until in enumerate((30, 40)):
+        store_bundle(store, number, Part(pool_objects.records_line("owner"), cover(0, until)))
+    assert await Reader(store).records_until("owner") == 40
+
+
+@in_virtual_time
+async def test_a_window_that_ends_at_the_present_is_not_ahead_of_it():
+    reader = Reader(short_history(until=stamp_at(1_000)))
+    assert (await reader.dated_window(Timeline(LINE, music(), 5, 1), 1)).present == 0
+
+
+@in_virtual_time
+async def test_a_moment_that_has_been_checked_is_read_without_fetching_its_segments_again():
+    history = History(1)
+    reader, moment = Reader(history.store), Moment(LINE, END)
+    await reader.check(moment)
+    requests = requests_to(history.store)
+    await reader.whole_at(moment)
+    assert not [name for verb, name in requests if verb == "get" and "/changes/" in name]

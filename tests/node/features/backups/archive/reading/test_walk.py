@@ -126,3 +126,13 @@ async def test_large_objects_are_read_two_at_a_time_from_the_start(
     archive.before = lambda *_: asyncio.sleep(1, times.append(asyncio.get_running_loop().time()))
     assert await walked(archive, 0, 6)
     assert max(map(times.count, times)) == most
+
+
+@in_virtual_time
+async def test_the_watermark_and_the_bundles_add_up():
+    archive = MemoryBucket()
+    store_watermark(archive, cover(0, 10))
+    store_bundle(archive, 1, Part(LINE, cover(10, 20)))
+    requests = requests_to(archive)
+    assert await walked(archive, 0, 20) == []
+    assert requests.count(("get", "watermarks/owner")) == 1

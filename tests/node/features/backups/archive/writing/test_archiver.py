@@ -448,3 +448,72 @@ async def test_a_large_segment_is_whole_and_takes_many_iterations_of_the_loop():
     while not turn.done():
         iterations += await asyncio.sleep(0, 1)
     assert iterations > 30 and feed.segments()[0][-1] == feed.stamps
+
+
+@in_virtual_time
+async def test_changes_await_a_bundle_only_while_no_turn_runs_or_has_failed():
+    feed = Feed(10)
+    for feed.archiver.is_busy in (True, False):
+        assert feed.archiver.awaits_bundle() is not feed.archiver.is_busy
+    feed.archive.before = away
+    await feed.turn()
+    assert not feed.archiver.awaits_bundle()
+
+
+@pytest.mark.parametrize("turn", ["stores", "has nothing to store", "meets damage"])
+@in_virtual_time
+async def test_the_log_says_that_archiving_goes_on_only_once_something_is_stored(turn, caplog):
+    def damaged(*_):
+        raise StorageDamaged("a block")
+
+    caplog.set_level("INFO")
+    feed = Feed()
+    await feed.turn()
+    feed.archive.before = away
+    await feed.turn(110, time=200)
+    feed.archive.before = at_once
+    if turn == "has nothing to store":
+        feed.stamps.clear()
+    elif turn == "meets damage":
+        feed.changes, feed.source.repair = damaged, lambda _: True
+    await feed.turn()
+    assert ("goes on" in caplog.text) is (turn == "stores")
+
+
+@in_virtual_time
+async def test_a_segment_that_differs_is_no_copys_if_another_leader_has_moved_the_cursor():
+    earlier = Feed(10, 20)
+    await earlier.turn()
+    feed = Feed(10, 20, archive=earlier.archive)
+
+    async def trim(verb, _name):
+        if verb == "get":
+            feed.stamps, feed.delivered = [20], 10
+
+    feed.archive.before = trim
+    assert not (await feed.turn()).gives_up
+
+
+@in_virtual_time
+async def test_a_wait_for_the_store_ends_with_the_bundle_or_with_a_failure():
+    feed = Feed()
+    await feed.turn()
+    for feed.archive.before, stamp, is_stored in ((at_once, 110, True), (away, 210, False)):
+        waiting = asyncio.create_task(feed.archiver.until_stored(stamp))
+        await asyncio.sleep(1)
+        assert not waiting.done()
+        await feed.turn(stamp, time=stamp + 90)
+        assert await asyncio.wait_for(waiting, 0.1) is is_stored
+
+
+@in_virtual_time
+async def test_a_slow_partition_goes_on_with_bundles_after_a_segment(monkeypatch):
+    monkeypatch.setattr(archiver, "PART_BYTES", 1_500)
+    feed = Feed(value=bytes(1_000))
+    await feed.turn()
+    for stamp in (101, 102):
+        await feed.turn(stamp, time=stamp)
+    feed.progress(at_once=103)
+    for stamp in (103, 104):
+        await feed.turn(stamp, time=stamp)
+    assert [each.cover.until for each in feed.parts] == [101, 102, 104]

@@ -215,6 +215,9 @@ class Led:
     async def idle_cover(self, _above=0):
         return await asyncio.sleep(self.seconds, self.cover)
 
+    async def until_stored(self, _stamp):
+        return not self.frozen
+
     def write_until(self, _stamp):
         self.writes_all = True
 
@@ -233,9 +236,13 @@ def running(monkeypatch):
     monkeypatch.setattr(archivers_module, "TimelineFeed", lambda source, *_: source)
     monkeypatch.setattr(archivers_module, "Archiver", archiver)
 
-    def make(*partitions):
+    def make(*partitions, free_bytes=10):
         made = Archivers(
-            MemoryBucket(), MemoryItemStore(), lambda _: asyncio.sleep(0), LoopClock(), lambda: 10
+            MemoryBucket(),
+            MemoryItemStore(),
+            lambda _: asyncio.sleep(0),
+            LoopClock(),
+            lambda: free_bytes,
         )
         for each in partitions:
             made.wake(each)
@@ -330,7 +337,9 @@ async def test_a_bundle_comes_early_only_for_a_partition_that_was_idle(running, 
     idle.parts = [Part(idle.timeline, idle.cover)] if news == "a first change" else []
     covers, _ = await archivers.idle_covers([LINE, idle.timeline], 0)
     archivers.relay(covers if news == "a cover" else {})
-    await asyncio.sleep(3.01)
+    await asyncio.sleep(2.9)
+    assert len(bundled_by(archivers)) == 1
+    await asyncio.sleep(0.11)
     assert len(bundled_by(archivers)) == 1 + count
 
 
@@ -420,3 +429,35 @@ async def test_a_partition_that_has_missed_a_round_does_not_wait_a_whole_interva
     led.is_busy = False
     await asyncio.sleep(2)
     assert bundled_by(archivers)
+
+
+@in_virtual_time
+async def test_confirmed_covers_share_one_bundle_that_counts_as_no_change(running):
+    ready, slow, failing, without = partitions = [Led(n, f"owner/{n}") for n in range(4)]
+    slow.seconds, failing.frozen, without.cover = 1, True, None
+    (archivers := running(*partitions)).progress({})
+    archivers.interval_seconds = 5
+    await asyncio.sleep(0.1)
+
+    async with asyncio.timeout(1.1):
+        covers = await archivers.stored_covers([each.timeline for each in partitions], 0)
+
+    assert covers == {each.timeline: [each.cover] for each in (ready, slow)}
+    (bundle,) = (bundles.read_bundle(*each) for each in archivers.archive.objects.items())
+    assert (len(bundle.parts), bundle.has_changes) == (3, False)
+
+
+@in_virtual_time
+async def test_a_failed_turn_is_repeated_without_waiting_a_whole_interval(running):
+    async def fail(_join):
+        turns.append(archivers.problems.present.setdefault(led.work, {}))
+
+    turns, archivers = [], running(led := Led(1))
+    led.has_work, led.take_turn, archivers.interval_seconds = lambda: True, fail, 5
+    await asyncio.sleep(2 * archivers_module.RETRY_SECONDS + 0.1)
+    assert len(turns) == 3
+
+
+@in_virtual_time
+async def test_a_partition_without_a_backlog_is_not_given_up_on_a_full_disk(running):
+    assert running(Led(1), free_bytes=-1).progress({}) == [(1, 0, False)]
