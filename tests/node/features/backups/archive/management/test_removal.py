@@ -5,6 +5,7 @@ import itertools
 
 import pytest
 
+from stator_core.evidence import NoEvidence
 from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_node.features.backups.archive.management.record import (
@@ -18,6 +19,7 @@ from stator_node.features.backups.archive.management.removal import (
     WARY_SECONDS,
     ArchiveShared,
     Claims,
+    remove_objects,
     remove_timeline,
     remove_unneeded,
 )
@@ -311,3 +313,37 @@ async def test_the_segments_of_a_window_are_not_listed_to_their_end():
     requests = requests_to(archive)
     await remove_unneeded(archive, keeping(LINE, (2, retention.FOREVER)), taken_from=1)
     assert requests.count(("list", objects.segments_of(LINE))) == 2
+
+
+@in_virtual_time
+async def test_nothing_is_removed_that_the_evidence_does_not_cover():
+    archive = MemoryBucket()
+    names = [store_base(archive, 1, 2, timeline=each) for each in (LINE, "owner/other")]
+    with pytest.raises(NoEvidence):
+        await remove_objects(archive, names, keeping(LINE))
+    with pytest.raises(NoEvidence):
+        await remove_timeline(archive, keeping(LINE, (5, 6)))
+    assert list(archive.objects) == names
+
+
+@pytest.mark.parametrize("former_owners, is_shared", [([], False), (["former"], True)])
+@in_virtual_time
+async def test_only_a_lost_record_and_no_heir_takes_unknown_claims_for_its_own(
+    former_owners, is_shared
+):
+    it, _ = claiming()
+    await it.archive.put(objects.claim_name("owner", 7, 1), b"")
+    it.record.save_owner("owner", is_lost=True)
+    it.record.save_former_owners(former_owners, spares=True)
+    await it.start()
+    assert (it.record.is_shared, it.record.wary_seconds) == (is_shared, WARY_SECONDS)
+
+
+@in_virtual_time
+async def test_a_directory_that_has_archived_nothing_is_no_copy_and_asks_nothing_to_take_over():
+    it = ScriptedArchive(owner="")
+    requests, claims = requests_to(it.archive), it.shared.claims
+    for claims.home in (Home("here", "s3"), Home("copy", "s3")):
+        claims.check_unshared()
+    await claims.take_over()
+    assert (requests, it.record.home, it.record.wary_seconds) == ([], None, 0)

@@ -529,3 +529,45 @@ async def test_only_changes_since_a_base_began_weigh_towards_the_next(it):
     await it.step(0.1, BEGAN)
     assert it.work.kept.weight == 7
     assert objects.read_timeline(*it.archive.objects.popitem()).left == 0
+
+
+@in_virtual_time
+async def test_an_inherited_window_neither_ages_nor_loses_objects_until_it_is_owned(it):
+    for spares, earliest in ((True, BEGAN), (False, BEGAN + 3 * DAY)):
+        it.record.save_former_owners(["owner"], spares=spares)
+        await it.step(3 if spares else 4, BEGAN + 4 * DAY)
+        assert it.work.kept.earliest == earliest
+        assert it.needed == ([] if spares else [[(earliest, FOREVER)]])
+
+
+@in_virtual_time
+async def test_nothing_is_written_or_removed_while_the_record_is_incomplete(it):
+    it.record.save_owner("owner", is_lost=True)
+    step = asyncio.create_task(it.step(0, BEGAN))
+    await asyncio.sleep(9)
+    assert (it.archive.objects, it.needed) == ({}, [])
+    it.record.save_owner("owner")
+    await asyncio.wait_for(step, RETRY_SECONDS)
+    assert it.archive.objects and it.needed
+
+
+def test_a_timeline_that_a_table_feeds_again_has_no_end(it):
+    it.work.follow(table := TABLE.changed(recovery_days=2))
+    it.record.change_timeline(LINE, ended=BEGAN, ends_with_table=True)
+    it.work.follow(table)
+    assert (it.work.kept.days, it.work.kept.ended, it.work.kept.ends_with_table) == (2, 0, False)
+
+
+@pytest.mark.parametrize(
+    "days, earliest, watermark, has_beginning",
+    [(1, 0, 0, True), (0, 0, 0, False), (1, 5, 4, False), (1, -5, -1, False)],
+)
+@in_virtual_time
+async def test_a_window_has_its_beginning_once_the_store_lists_it_and_its_segments_reach_it(
+    it, days, earliest, watermark, has_beginning
+):
+    it.record.change_timeline(LINE, days=days, earliest=BEGAN + earliest)
+    it.report(*[BEGAN + watermark] * 2)
+    assert not it.work.has_beginning()
+    await it.work._step()
+    assert it.work.has_beginning() is has_beginning

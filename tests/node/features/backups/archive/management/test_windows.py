@@ -302,3 +302,15 @@ async def test_a_copy_is_named_in_the_status_from_the_start_and_until_the_take_o
     assert it.manager.status()["trouble"]["reason"] == "ArchiveShared"
     await it.manager.take_over()
     assert it.manager.status()["trouble"] is None
+
+
+@in_virtual_time
+async def test_a_failed_point_no_longer_holds_its_timeline():
+    it = await ScriptedArchive().start()
+    it.is_silent = True
+    point = await it.manager.retain_now("b", it.table, {})
+    await asyncio.sleep(5.5)
+    assert it.manager.is_awaited(point.moment.timeline)
+    it.manager.fail(point, "why")
+    await asyncio.sleep(MOMENT)
+    assert it.table.archive_timeline is None and not it.manager.is_awaited(point.moment.timeline)

@@ -2,6 +2,7 @@
 
 import itertools
 import shutil
+import sqlite3
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -36,6 +37,8 @@ def test_the_changes_of_one_item_become_one(is_encrypted, tmp_path):
         items.note(later, only_old=True)
         found = [(each.old, each.stamp) for each in items.between(B, B + b"1")]
         assert found == [(b"", 5), (b"old", 0)]
+    with pytest.raises(sqlite3.ProgrammingError, match="closed"):
+        items.note([])
 
 
 @pytest.mark.parametrize("is_encrypted", [False, True])

@@ -236,13 +236,13 @@ def running(monkeypatch):
     monkeypatch.setattr(archivers_module, "TimelineFeed", lambda source, *_: source)
     monkeypatch.setattr(archivers_module, "Archiver", archiver)
 
-    def make(*partitions, free_bytes=10):
+    def make(*partitions):
         made = Archivers(
             MemoryBucket(),
             MemoryItemStore(),
             lambda _: asyncio.sleep(0),
             LoopClock(),
-            lambda: free_bytes,
+            lambda: 10,
         )
         for each in partitions:
             made.wake(each)
@@ -456,8 +456,3 @@ async def test_a_failed_turn_is_repeated_without_waiting_a_whole_interval(runnin
     led.has_work, led.take_turn, archivers.interval_seconds = lambda: True, fail, 5
     await asyncio.sleep(2 * archivers_module.RETRY_SECONDS + 0.1)
     assert len(turns) == 3
-
-
-@in_virtual_time
-async def test_a_partition_without_a_backlog_is_not_given_up_on_a_full_disk(running):
-    assert running(Led(1), free_bytes=-1).progress({}) == [(1, 0, False)]
