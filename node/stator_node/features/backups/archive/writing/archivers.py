@@ -121,7 +121,7 @@ class Archivers:
         # A deleted table ignores `gives_up`, which may only mean that the store is unavailable.
         reports += [Progress.of_lost(each.feed.timeline) for each in led if each.is_lost]
         waiting = [each.waiting_bytes for each in led]
-        too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
+        too_large = max(waiting) if sum(waiting) > self._free_bytes() else None
         for each in led:
             request = requests.get(each.feed.timeline, CheckpointRequest())
             with suppress(StorageFailed):  # The archiver meets it too, and says so.
