@@ -1,5 +1,7 @@
 """How far a snapshot by files has come."""
 
+from itertools import combinations, product
+
 from stator_core.engine.partitions import received
 from stator_core.engine.partitions.received import Received, Replay, overlap, replay_of
 from stator_core.model.formats.entry_format import EntryKind
@@ -46,3 +48,20 @@ def test_it_is_stored_in_version_1_and_another_version_counts_as_nothing():
     assert received.to_json(Received(5, 9, REST[:1], 3)) == stored
     assert received.from_json(stored) == Received(5, 9, REST[:1], 3)
     assert received.from_json({"version": 2}) is None
+
+
+def test_a_difference_has_exactly_the_keys_that_no_other_range_has_and_no_empty_range():
+    ranges = [("items", bytes([low]), bytes([high])) for low, high in combinations(range(5), 2)]
+
+    def keys(ranges):
+        return [key for _, low, high in ranges for key in range(*low, *high)]
+
+    for own, *others in product(ranges, repeat=3):
+        left = received.difference([own], others)
+        assert keys(left) == [key for key in keys([own]) if key not in keys(others)]
+        assert all(low < high for _, low, high in left)
+
+
+def test_a_range_has_its_first_key_and_not_its_end():
+    assert received.behind(REST, "items", b"b") == [("items", b"b\0", b"f"), REST[1]]
+    assert received.behind(REST, "items", b"a") == received.behind(REST, "items", b"f") == [*REST]

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import orjson
 
 from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.engine.transactions.messages import Outcome, Seen, Votes, read_seen, seen_body
 from stator_core.model.formats.transaction_format import Attempt
 
@@ -16,7 +17,9 @@ def test_messages_are_read_as_they_were_meant():
     verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
     finishes = [messages.Finish(ATTEMPT.primary, ATTEMPT.id, 2**63 + 1)]
 
-    assert messages.read_step(messages.step_body(ATTEMPT, [], votes)) == (ATTEMPT, [], votes)
+    for told in (votes, votes._replace(invocation=Invocation(b"n" * 16, 7, True))):
+        assert messages.read_step(messages.step_body(ATTEMPT, [], told)) == (ATTEMPT, [], told)
+    assert messages.attempt_of(messages.step_body(ATTEMPT)) == (ATTEMPT, False)
     assert messages.read_verdict(orjson.dumps(verdict)) == verdict
     assert messages.read_finishes(messages.finish_body(finishes)) == finishes
 

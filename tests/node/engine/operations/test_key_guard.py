@@ -96,3 +96,33 @@ def test_a_part_of_an_index_passes_only_its_own_keys_of_a_hash():
         guard.clip(reading(b, n), (5, b"c"), (5, b"n"))
 
     assert noted == [c, k, m]
+
+
+@pytest.mark.parametrize(
+    "start, end, reverse, goes_on",
+    [(11, 14, False, True), (12, 15, False, False), (12, 15, True, True), (11, 14, True, False)],
+)
+def test_a_clipped_read_goes_on_from_another_part_only_if_it_began_there(
+    guard, start, end, reverse, goes_on
+):
+    first, resumed = (reading(*read(start, end).ranges[0], reverse) for _ in range(2))
+    resumed.goes_on = True
+
+    assert [clipped(guard, it, 12, 14).goes_on for it in (first, resumed)] == [goes_on, True]
+
+
+def test_a_part_of_an_index_passes_all_of_its_keys_and_fewer_after_a_split():
+    parts = [
+        new_partition(1, "Music/by-genre", 3, range_between((5, b"c"), (5, end)), ("n1",))
+        for end in (b"m", b"k")
+    ]
+    guard, (c, m) = IndexGuard(lambda: parts[0], len), (place_key(3, 5) + it for it in (b"c", b"m"))
+    guard.check_query(reading(c, m))
+    guard.clip(reading(c, m), (5, b"c"), (5, b"m"))
+    with pytest.raises(OutsideRange):
+        guard.clip(reading(c, m), (5, b"b"), (5, b"m"))
+
+    del parts[0]
+
+    with pytest.raises(OutsideRange):
+        guard.check_query(reading(c, m))

@@ -10,6 +10,7 @@ import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.engine.transactions.messages import (
     ABORTED,
     Outcome,
@@ -20,19 +21,28 @@ from stator_core.errors import (
     IdempotentParameterMismatchException,
     InternalServerError,
     ServiceUnavailable,
+    TransactionCanceledException,
     TransactionInProgressException,
 )
+from stator_core.model.feeds import index_keys
 from stator_core.model.formats.transaction_format import Attempt
+from stator_core.model.keys.key_format import hash_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX
+from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, Scattered
 from stator_node.engine.transactions.coordinator import (
+    PAUSE_SECONDS,
     PIGGYBACK_SECONDS_MAX,
     PIGGYBACK_SECONDS_MIN,
+    PROMPT_ATTEMPTS,
+    SAME_TOKEN_TRIES_MAX,
     TOO_SLOW,
     Coordinator,
 )
 from stator_node.pending import Pending
-from support.engine.scripted_calls import ScriptedCalls, key_in
+from support.engine.held_executor import put_action
+from support.engine.partition_states import INDEXED
+from support.engine.scripted_calls import ScriptedCalls, VotingPartitions, key_in
+from support.engine.scripted_links import music
 from support.engine.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 from support.virtual_hosts import in_virtual_time
 
@@ -204,6 +214,11 @@ LOCKED_AT, COMMIT_TIME = 2**62, 2**62 + 1
 LOST, NOT_BEGUN = InternalServerError("no answer"), ServiceUnavailable("no leader")
 
 
+def action_in(identifier):
+    table = SimpleNamespace(indexes=(), global_indexes=())
+    return SimpleNamespace(table=table, request=None, key=key_in(identifier), sent={}, size=0)
+
+
 async def steps_with(errors):
     """Write to two partitions, of which each step in `errors` fails once. Return what was sent."""
 
@@ -214,16 +229,7 @@ async def steps_with(errors):
         return orjson.dumps(Verdict(Outcome.DONE, stamp, [{}]))
 
     calls = ScriptedCalls(answer)
-    actions = [
-        SimpleNamespace(
-            table=SimpleNamespace(indexes=(), global_indexes=()),
-            request=None,
-            key=key_in(each),
-            sent={},
-            size=0,
-        )
-        for each in (2, 1)
-    ]
+    actions = [action_in(each) for each in (2, 1)]
     await asyncio.gather((Coordinator(calls).write(actions, None)), return_exceptions=True)
     await asyncio.sleep(1)
     return calls.sent
@@ -267,16 +273,7 @@ async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits(
     coordinator = Coordinator(calls := ScriptedCalls(slowly))
 
     for tables in ((1, 2), (3, 4)):
-        actions = [
-            SimpleNamespace(
-                table=SimpleNamespace(indexes=(), global_indexes=()),
-                request=None,
-                key=key_in(each),
-                sent={},
-                size=0,
-            )
-            for each in tables
-        ]
+        actions = [action_in(each) for each in tables]
         await coordinator.write(actions, None)
     await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
 
@@ -289,33 +286,13 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
     for chance in (0.25, 0.5):
         calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, COMMIT_TIME, [{}])))
         calls.chance, calls.clock.now = lambda chance=chance: chance, float
-        await Coordinator(calls).write(
-            [
-                SimpleNamespace(
-                    table=SimpleNamespace(indexes=(), global_indexes=()),
-                    request=None,
-                    key=key_in(1),
-                    sent={},
-                    size=0,
-                )
-            ],
-            None,
-        )
+        await Coordinator(calls).write([action_in(1)], None)
         attempts.add(orjson.loads(calls.sent[0][2])["attempt"][0])
 
     assert len(attempts) == 2
 
 
-TWO_ITEMS = [
-    SimpleNamespace(
-        table=SimpleNamespace(indexes=(), global_indexes=()),
-        request=None,
-        key=key_in(each),
-        sent={},
-        size=0,
-    )
-    for each in (2, 1)
-]
+TWO_ITEMS = [action_in(each) for each in (2, 1)]
 
 
 def voting(*outcomes):
@@ -395,3 +372,165 @@ async def test_a_vote_that_lacks_an_actions_answer_commits_nothing():
     calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, 5, [])))
     await asyncio.gather((Coordinator(calls).write(TWO_ITEMS, None)), return_exceptions=True)
     assert [each[0] for each in calls.sent] == [PREPARE]
+
+
+A, B, C = (put_action(music(at), name) for at, name in enumerate("abc", 1))
+TOKEN = b"t" * 16, b"f" * 16
+FALSE = Verdict(Outcome.CANCELLED, 5, reasons=[{"Code": "ConditionalCheckFailed"}])
+MISMATCH = IdempotentParameterMismatchException("another request")
+
+
+@pytest.mark.parametrize(
+    "script, error, then",
+    [
+        ([("claim", Outcome.IN_PROGRESS)], TransactionInProgressException, ["abort 2"]),
+        ([("claim", Outcome.CANCELLED)], None, ["decide a"]),
+        ([("claim", NOT_BEGUN)], ServiceUnavailable, ["abort 2"]),
+        ([("claim", MISMATCH), ("prepare b", NOT_BEGUN)], type(MISMATCH), ["abort 2"]),
+        ([("prepare b", NOT_BEGUN)], ServiceUnavailable, ["abort 2", "abort home"]),
+        ([("claim", LOST)], None, ["abort 2", "abort home", "claim", "prepare b", "decide a"]),
+        ([("decide a", FALSE)], TransactionCanceledException, ["decide a", "cancel 2"]),
+    ],
+)
+@in_virtual_time
+async def test_a_gateway_ends_a_claim_only_if_it_may_be_held_and_has_no_decision(
+    script, error, then
+):
+    calls = VotingPartitions(*script)
+
+    (told,) = await asyncio.gather(Coordinator(calls).write([A, B], TOKEN), return_exceptions=True)
+
+    assert calls.names == ["claim", "prepare b", *then]
+    assert isinstance(told, error or tuple)
+
+
+@pytest.mark.parametrize(
+    "script, all_agree, anchors",
+    [([], True, 2), ([("claim", Outcome.CANCELLED)], False, 1), ([("prepare b", FALSE)], False, 1)],
+)
+@in_virtual_time
+async def test_the_primary_hears_of_a_refusal_by_the_home_or_an_item(script, all_agree, anchors):
+    calls = VotingPartitions(*script)
+
+    await Coordinator(calls).write([A, B], TOKEN)
+
+    votes = calls.steps[2].votes
+    assert (votes.all_agree, len(votes.anchors), votes.is_replay) == (all_agree, anchors, False)
+
+
+@pytest.mark.parametrize("receipt", [[{"units": 1}, {"units": 2}], []])
+@in_virtual_time
+async def test_a_token_that_its_home_knows_is_replayed_whatever_the_items_say(receipt):
+    replay = Verdict(Outcome.REPLAYED, 5, receipt)
+    calls = VotingPartitions(("claim", replay), ("prepare b", NOT_BEGUN), ("decide", replay))
+
+    answers, is_replayed = await Coordinator(calls).write([A, B], TOKEN)
+
+    assert calls.names == ["claim", "prepare b", "decide", "abort 2"]
+    assert calls.steps[2].votes.is_replay and not calls.steps[2].votes.all_agree
+    assert is_replayed and len(answers) == 2 and (answers == receipt or not receipt)
+
+
+@in_virtual_time
+async def test_every_attempt_tells_the_home_when_the_call_began_and_the_primary_when_it_claimed():
+    call, claimed = Invocation(b"n" * 16, 7, True), Verdict(Outcome.DONE, 9)
+    calls = VotingPartitions(("claim", claimed), ("decide a", Outcome.GIVEN_UP))
+    began = stamp_at(int(calls.clock.now() * 1000))
+
+    await Coordinator(calls).write([A], TOKEN, call)
+
+    first, decision, _, second, _ = (each.votes for each in calls.steps)
+    assert (first.called_at, second.called_at, decision.stamp) == (began, began, 9)
+    assert first.invocation == second.invocation == decision.invocation == call
+
+
+@in_virtual_time
+async def test_items_that_another_call_with_the_token_keeps_holding_are_in_progress():
+    calls = VotingPartitions(*[("prepare b", Outcome.WAIT)] * 99, takes=0)
+
+    with pytest.raises(TransactionInProgressException):
+        await Coordinator(calls).write([A, B], TOKEN)
+
+    assert calls.names == ["claim", *["prepare b"] * SAME_TOKEN_TRIES_MAX, "abort home"]
+    assert calls.steps[-1].at > 0.4
+
+
+@pytest.mark.parametrize("hindrance", [Outcome.WAIT, Scattered()])
+@in_virtual_time
+async def test_items_that_cannot_share_the_decision_are_locked_and_not_as_the_only_ones(hindrance):
+    calls = VotingPartitions(("decide a", hindrance))
+
+    await Coordinator(calls).write([A, B], None)
+
+    assert calls.names == ["prepare b", "decide a", "prepare a", "decide"]
+    assert [each.is_alone for each in calls.steps] == [True, False, False, False]
+    assert calls.steps[-1].votes.answers == [{"of": "a"}, {"of": "b"}]
+
+
+@pytest.mark.parametrize("actions, are_alone", [([A], [True]), ([A, B, C], [False] * 3)])
+@in_virtual_time
+async def test_a_step_says_whether_its_attempt_locks_other_items(actions, are_alone):
+    calls = VotingPartitions()
+    await Coordinator(calls).write(actions, None)
+    assert [each.is_alone for each in calls.steps] == are_alone
+
+
+@in_virtual_time
+async def test_only_the_first_attempts_follow_without_a_pause():
+    calls = VotingPartitions(*[("decide a", Outcome.GIVEN_UP)] * PROMPT_ATTEMPTS, takes=0)
+    await Coordinator(calls).write([A], None)
+    assert [round(each.at, 2) for each in calls.steps] == [0] * PROMPT_ATTEMPTS + [PAUSE_SECONDS]
+
+
+@pytest.mark.parametrize("is_contended, delay", [(True, 0), (False, PIGGYBACK_SECONDS_MIN)])
+@in_virtual_time
+async def test_locks_for_which_others_may_wait_are_ended_at_once(is_contended, delay):
+    vote = Verdict(Outcome.DONE, 5, [{}], is_contended=is_contended)
+    calls = VotingPartitions(("prepare b", vote), takes=0)
+
+    await Coordinator(calls).write([A, B, C], None)
+    await asyncio.sleep(1)
+
+    assert [each[:2] for each in calls.steps[3:]] == [("commit 2", delay), ("commit 3", delay)]
+
+
+@pytest.mark.parametrize("outcome", [Outcome.DONE, Outcome.REPLAYED])
+@pytest.mark.parametrize("starts", [(), (0,)], ids=["unknown partition", "known partition"])
+@in_virtual_time
+async def test_a_gateway_notes_which_index_keys_its_commit_may_have_changed(outcome, starts):
+    actions, noted = [put_action(INDEXED, "i"), put_action(music(9), "j")], []
+    calls = VotingPartitions(
+        ("prepare j", Verdict(Outcome.DONE, 5, [{}], index_keys=["02"])),
+        ("decide i", Verdict(outcome, 5, [{}, {}], index_keys=["01"])),
+    )
+    calls.recent = SimpleNamespace(
+        index_keys=SimpleNamespace(note=lambda *it: noted.append(it[:2]))
+    )
+    for start in starts:
+        whole = SimpleNamespace(start=start)
+        calls.view.partition_of = lambda of, _, whole=whole: SimpleNamespace(
+            partition_id=of, range_epoch=1, range=whole
+        )
+
+    await Coordinator(calls).write(actions, None)
+
+    of_i, of_j = ((*starts, hash_of(each.key)) for each in actions)
+    if outcome is Outcome.DONE:
+        assert noted == [([b"\2"], of_j), ([b"\1"], of_i)]
+    else:
+        assert noted == [(index_keys.any_keys(INDEXED), of_i), ([], of_j)]
+
+
+@in_virtual_time
+async def test_a_table_that_is_undeleted_amid_a_transaction_is_neither_written_nor_read():
+    calls = VotingPartitions()
+    written = Coordinator(calls).write([A, B], None)
+    calls.view.undeletion_flags[2] = 16
+    with pytest.raises(ServiceUnavailable, match="undeleted"):
+        await written
+    assert calls.names == ["prepare b", "abort 2"]
+
+    reading = ScriptedCalls(lambda *_: b"[[1,\nnull\n,0]]")
+    reading.view = calls.view
+    with pytest.raises(ServiceUnavailable, match="undeleted"):
+        await Coordinator(reading).read([(B.table, B.key)])

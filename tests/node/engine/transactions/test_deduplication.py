@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import tracemalloc
+from dataclasses import replace
 
+import orjson
 import pytest
 
 from stator_core.engine.full_disk import Space
@@ -13,12 +15,15 @@ from stator_core.errors import (
     InternalServerError,
     OutcomeUnknown,
     ServiceUnavailable,
+    ThrottlingException,
     TransactionConflictException,
     ValidationException,
 )
 from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_core.model.policies.principal import Principal, PrincipalType
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transactions.deduplication import Deduplication
+from stator_node.pending import answer_to, as_pending, failed
 from support.capacity.attempts import EXISTS, adding, attempt, create, number_of, numbered
 from support.capacity.metered import (
     EXCEEDED,
@@ -31,7 +36,10 @@ from support.capacity.metered import (
     sized,
     with_index,
 )
+from support.engine.scripted_links import music
 from support.engine.two_tables import AWAY, BOTH, add, on_two_tables
+from support.one_node import CALLER
+from support.virtual_hosts import in_virtual_time
 
 RESENT = {"is_resent": True}
 
@@ -316,3 +324,62 @@ async def test_answers_go_with_their_table(served):
     await served.rest()
 
     assert not served.store.cursor("transactions", *bounds(MEMO)).take(1)
+
+
+CONFLICT, THROTTLED = TransactionConflictException("locked"), ThrottlingException("too fast")
+LOST, AWAY_FOR_NOW = InternalServerError("no answer"), ServiceUnavailable("no leader")
+INVALID = ValidationException("the collection is full")
+
+
+async def batch_with(outcomes, kilobytes=1, is_resent=False, table=None):
+    """Send a batch whose writes get these errors or None in turn. Return the unprocessed names."""
+    left, names = list(outcomes), "abcd"[: len(outcomes)]
+
+    def write(_):
+        error = left.pop(0)
+        return as_pending(b"{}") if error is None else failed(error)
+
+    operations = Deduplication(lambda _: table or music(), write, float).operations()
+    body = batch(*(sized(name, kilobytes) for name in names))
+    caller = replace(CALLER, invocation="x", is_resent=is_resent)
+    told = orjson.loads(await answer_to(operations["BatchWriteItem"](body, caller)))
+    return "".join(
+        it["PutRequest"]["Item"]["pk"]["S"] for it in told["UnprocessedItems"].get(TABLE, ())
+    )
+
+
+@pytest.mark.parametrize(
+    "outcomes, unprocessed",
+    [
+        ([None, THROTTLED], "b"),
+        ([CONFLICT, CONFLICT], "ab"),
+        ([CONFLICT, THROTTLED], "ab"),
+        ([INVALID, None], "a"),
+    ],
+)
+@in_virtual_time
+async def test_a_batch_gives_back_what_was_surely_not_written(outcomes, unprocessed):
+    assert await batch_with(outcomes) == unprocessed
+
+
+@pytest.mark.parametrize(
+    "outcomes, is_resent",
+    [
+        ([THROTTLED, THROTTLED], False),
+        ([None, THROTTLED, LOST], False),
+        ([None, LOST, OutcomeUnknown("it may be written")], False),
+        ([None, LOST, RuntimeError("a bug")], False),
+        ([None, ConditionalCheckFailedException("no")], False),
+        ([None, CONFLICT], True),
+    ],
+)
+@in_virtual_time
+async def test_otherwise_a_batch_fails_with_its_gravest_error(outcomes, is_resent):
+    with pytest.raises(type(outcomes[-1])):
+        await batch_with(outcomes, is_resent=is_resent)
+
+
+@pytest.mark.parametrize("error, unprocessed", [(AWAY_FOR_NOW, "bcd"), (THROTTLED, "b")])
+@in_virtual_time
+async def test_a_heavy_batch_tries_no_further_portion_once_a_partition_is_away(error, unprocessed):
+    assert await batch_with([None, error, None, None], kilobytes=200) == unprocessed

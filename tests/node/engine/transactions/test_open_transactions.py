@@ -4,12 +4,19 @@ import asyncio
 
 import pytest
 
-from stator_core.model.formats.transaction_format import LOCK, lock_write, removal
+from stator_core.model.formats.transaction_format import (
+    LOCK,
+    Decision,
+    decision_write,
+    lock_write,
+    removal,
+)
 from stator_core.model.tables import table
 from stator_core.model.tables.deleted import table_purged
 from stator_core.model.tables.table import StreamSpecification
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import open_transactions
+from stator_node.interfaces import StorageFailed
 from stator_node.pending import as_pending
 from support.deleted_tables.kept_tables import deleting, kept
 from support.engine.held_commit import lock_on
@@ -96,3 +103,35 @@ async def test_a_persons_purge_waits_for_no_lock(pod):
     await lock(pod, LOW)
 
     assert await is_described(pod, table_purged(kept(TABLE)))
+
+
+@on_lone_pod
+async def test_a_lock_that_cannot_be_read_counts_as_an_earlier_one(pod):
+    def fail(_key):
+        raise StorageFailed("the disk does not answer")
+
+    assert await is_described(pod, STREAMING)
+    await lock(pod, LOW)
+    pod.hosted.commit.applied_record = fail
+
+    assert not await is_described(pod, DISABLED)
+
+
+@on_lone_pod
+async def test_the_end_of_each_stream_waits_for_its_own_earlier_locks(pod):
+    for label in ("2027-01-15T08:00:00.000", "2027-01-15T09:00:00.000"):
+        assert await is_described(pod, streaming := STREAMING.changed(latest_stream_label=label))
+        stamp = pod.host.stamps.next(0)
+        await commit(pod, lock_write(lock_on(stored_key(LOW), stamp)))
+        pod.hosted.commit.open.locks[stored_key(HIGH)] = False  # It is in flight.
+        assert not await is_described(pod, streaming.changed(stream=None))
+        await commit(pod, removal(LOCK + stored_key(LOW)))
+        assert await is_described(pod, streaming.changed(stream=None))
+
+
+@on_lone_pod
+async def test_a_partition_gives_its_word_only_without_decisions(pod):
+    anchor = (9).to_bytes(4) + bytes(8)  # of a table that does not answer
+    await commit(pod, decision_write(stored_key(LOW)[:12], Decision(bytes(16), 5, [anchor])))
+
+    assert not await is_described(pod, kept(TABLE))

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.transactions.steps import attempt_id
 from stator_core.errors import (
     ServiceUnavailable,
 )
@@ -15,14 +16,17 @@ from stator_core.model.formats.transaction_format import (
     LOCK,
     MEMO,
     Decision,
+    Effect,
     bounds,
     decision_write,
     lock_write,
 )
+from stator_core.model.sizes import LARGE_VALUE_BYTES
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.recovery import (
     BYTES_PER_FURTHER_SECOND,
+    CLAIM_SECONDS,
     LOCK_SECONDS_MAX,
     Recovery,
 )
@@ -226,3 +230,33 @@ async def test_a_replica_with_a_damaged_lock_is_rebuilt():
     it.running = asyncio.create_task(recovery.run())
     await asyncio.sleep(0.1)
     assert rebuilt == [it]
+
+
+@pytest.mark.parametrize(
+    "effect, lock_seconds, seconds", [(Effect.CLAIM, 1, CLAIM_SECONDS), (Effect.PUT, 3, 3)]
+)
+@in_virtual_time
+async def test_a_claim_and_a_slow_attempts_lock_are_given_longer(effect, lock_seconds, seconds):
+    lock = lock_on(ANCHOR)._replace(effect=effect)
+    attempt = lock.attempt._replace(id=attempt_id(1, 7, lock_seconds))
+    it = Watched(lock_write(lock._replace(attempt=attempt)))
+    await asyncio.sleep(seconds - 0.1)
+    assert not it.settled
+    await asyncio.sleep(0.4)
+    assert it.settled
+
+
+@pytest.mark.parametrize("has_ended", [False, True])
+@in_virtual_time
+async def test_a_large_lock_is_read_once_until_it_has_ended_and_its_image_is_not_kept(has_ended):
+    lock = lock_on(ANCHOR)._replace(effect=Effect.PUT, image=bytes(LARGE_VALUE_BYTES))
+    it, reads, settled = Watched(lock_write(lock)), [], []
+    applied_record = it.commit.applied_record
+    it.commit.applied_record = lambda key: reads.append(key) or applied_record(key)
+    it.settle = lambda locks, **_: settled.append(locks) or as_pending(has_ended)
+    await asyncio.sleep(LOCK_SECONDS_MAX - 0.1)
+    assert len(reads) == 1
+
+    await asyncio.sleep(1)
+
+    assert settled[0] == [lock._replace(image=b"")] and (len(reads) > 1) is has_ended

@@ -7,9 +7,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.clock import stamp_at
 from stator_core.engine.full_disk import Space
+from stator_core.engine.transactions import invocations
 from stator_core.engine.transactions.invocations import Invocation
-from stator_core.errors import OutcomeUnknown, ThrottlingException
+from stator_core.errors import (
+    InternalServerError,
+    OutcomeUnknown,
+    ThrottlingException,
+)
+from stator_core.model.formats.transaction_format import read_memo
 from stator_core.requests.items import put_item
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.deduplication import NamedWrite
@@ -102,3 +109,36 @@ async def test_a_write_announces_its_reads(served):
     await RememberedWrites(served.executor).write(TABLE, write.request, write.key, write.invocation)
 
     assert [family for family, _ in needed] == ["transactions", "items"]
+
+
+@on_both_forms
+@on_lone_pod
+async def test_a_write_is_counted_once_and_its_outcome_is_kept_for_ten_minutes(pod, members):
+    write, now = named(LOW, **members), pod.host.clock.now()
+    for _ in range(2):
+        await sent(pod, write)
+
+    key = invocations.memo_key(write.key, write.invocation)
+    until = read_memo(key, pod.hosted.commit.record(key)).until
+    assert stamp_at(int(now + 599) * 1000) < until < stamp_at(int(now + 601) * 1000)
+    assert pod.node.items.writes == {TABLE.identifier: 1}
+
+
+@on_lone_pod
+async def test_a_refusal_waits_for_the_write_that_it_reveals(pod):
+    pod.is_answering = False
+    pod.put()
+    refused = await sent(pod, named(LOW, ConditionExpression="attribute_not_exists(pk)"))
+    assert status(refused) is None
+
+    await pod.answer_again()
+
+    assert b"ConditionalCheckFailed" in refused.result().body
+
+
+@on(OneProcess)
+async def test_a_store_that_has_failed_begins_no_write(served):
+    write, served.commit.failed = named(LOW), "the disk is gone"
+    with pytest.raises(InternalServerError):
+        RememberedWrites(served.executor).write(TABLE, write.request, write.key, write.invocation)
+    served.commit.failed = None

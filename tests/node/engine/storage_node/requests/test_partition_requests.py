@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import itertools
 from dataclasses import replace
 from types import SimpleNamespace
 
 import orjson
 import pytest
 
-from stator_core.engine.partitions.changes import split_body
+from stator_core.engine.partitions.changes import describe_body, split_body
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.engine.transactions.messages import step_body
 from stator_core.errors import (
     ConditionalCheckFailedException,
@@ -20,20 +22,30 @@ from stator_core.errors import (
 from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.transaction_format import lock_write
+from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal, refused_error
 from stator_node.engine.commit import raft_commit
+from stator_node.engine.commit.request_steps import MoreSteps
 from stator_node.engine.commit.storage_errors import StorageError
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.storage_node.requests import partition_requests
 from stator_node.engine.storage_node.requests.partition_requests import (
     AGE_MILLISECONDS_MAX,
+    LARGE_ANSWER_BYTES,
     AskAnother,
     RequestKinds,
 )
-from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
+from stator_node.engine.transport.frame_format import (
+    CAUGHT_UP,
+    CURRENT,
+    EVENTUAL,
+    UNDELETIONS_SHIFT,
+    Status,
+)
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending, as_pending
+from stator_node.scheduler import running_scheduler
 from support import virtual_hosts
 from support.engine.held_commit import lock_on
 from support.engine.lone_pod import (
@@ -453,3 +465,172 @@ async def test_no_key_is_checked_for_locks_while_there_are_none(pod):
     answer_with(pod, OperationCode.PUT_ITEM, lambda guard: checks.append(guard.locks))
     pod.put()
     assert checks == [None]
+
+
+@on_lone_pod
+async def test_a_seal_keeps_clients_from_its_tables_items_until_the_revision_is_applied(pod):
+    codes = OperationCode.GET_ITEM, OperationCode.READ_CHANGES, OperationCode.FINISH
+    for code in codes:
+        answer_with(pod, code, lambda _: None)
+    seals, revision = pod.host.seals.revisions, pod.hosted.state.table.revision
+
+    for sealed, of_items in ((revision + 1, Status.UNAVAILABLE), (revision, Status.RESULT)):
+        seals[TABLE.identifier] = sealed
+        assert [status(pod.ask(it, b"")) for it in codes] == [of_items, *[Status.RESULT] * 2]
+
+
+@on_lone_pod
+async def test_an_undeleted_table_refuses_a_nameless_request_that_was_meant_for_the_former(pod):
+    undeleted = copy.copy(TABLE)
+    object.__setattr__(undeleted, "undeletion", SimpleNamespace(count=1))
+    answer_with(pod, OperationCode.PLAIN_GET, lambda _: None)
+    flags = 0, 1 << UNDELETIONS_SHIFT
+    answers = lambda: [status(pod.ask(OperationCode.PLAIN_GET, b"", flags=it)) for it in flags]
+    assert answers() == [Status.RESULT] * 2
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pod.hosted, "state", replace(pod.hosted.state, table=undeleted))
+        assert answers() == [Status.UNAVAILABLE, Status.RESULT]
+
+
+@on_lone_pod
+async def test_a_follower_answers_a_diverted_read_only_if_it_has_applied_all_it_has(pod):
+    term, last, diverted = pod.hosted.raft.term, pod.hosted.raft.last_index, []
+    pod.hosted.note_diverted_read = lambda: diverted.append(True)
+    answers = lambda: [status(pod.get(flags=EVENTUAL | it)) for it in (0, CAUGHT_UP)]
+    pod.receive(
+        AppendEntries(3, 1, term + 1, last, term, [Entry(last + 1, term + 1, NORMAL, b"")], last, 0)
+    )
+    await settled()
+    assert (answers(), diverted) == ([Status.RESULT, Status.REDIRECT], [])
+
+    pod.receive(Heartbeat(3, 1, term + 1, last + 1, 0))
+    await settled()
+    assert (answers(), diverted) == ([Status.RESULT] * 2, [True])
+
+
+@on_lone_pod
+async def test_a_diverted_read_waits_for_a_leaders_first_entry_but_not_for_later_writes(pod):
+    answer = lambda: status(pod.get(flags=EVENTUAL | CAUGHT_UP))
+    pod.is_answering = False
+    pod.put()
+    await settled()
+    assert answer() is Status.RESULT
+
+    pod.hosted.raft.state.term_start = pod.hosted.raft.last_index
+    assert answer() is Status.REDIRECT
+    pod.hosted.resign()
+    assert answer() is Status.RESULT, "no leader is known that could do better"
+
+
+@on_lone_pod
+async def test_only_an_eventual_read_makes_a_replica_apply_what_it_has_kept_back(pod):
+    pod.host.apply_deferred = (applied := []).append
+    pod.get()
+    pod.get(flags=CURRENT)
+    assert applied == []
+    pod.get(flags=EVENTUAL)
+    assert applied == [pod.hosted]
+
+
+@on_lone_pod
+async def test_a_request_for_a_quiet_followers_leader_makes_it_watch_that_leader(pod):
+    pod.depose()
+    await settled()
+    pod.host.keep_time = (timed := []).append
+    assert (status(pod.put()), timed) == (Status.REDIRECT, [])
+
+    pod.hosted.raft.state.quiesced = True
+
+    assert (status(pod.put()), timed) == (Status.REDIRECT, [pod.hosted])
+    assert not pod.hosted.raft.quiesced
+
+
+@pytest.mark.parametrize(
+    "name, table, size, waiting",
+    [
+        ("INDEX_WRITE", TABLE, 0, ["INDEX_WRITE"]),
+        ("FINISH", INDEXED, 0, ["FINISH"]),
+        ("FINISH", TABLE, 0, []),
+        ("GET_ITEM", TABLE, LARGE_ANSWER_BYTES + 1, ["GET_ITEM"]),
+        ("GET_ITEM", TABLE, LARGE_ANSWER_BYTES, []),
+    ],
+)
+@on_lone_pod
+async def test_a_heavy_request_makes_only_its_own_kind_wait_for_the_next_iteration(
+    pod, name, table, size, waiting
+):
+    operations = pod.node.items._of(pod.hosted)[1]
+    pod.hosted.state = replace(pod.hosted.state, table=table)
+    running_scheduler().cpu_time = itertools.count(step=0.01).__next__
+    names = "INDEX_WRITE", "FINISH", "GET_ITEM", "PUT_ITEM"
+    operations |= {OperationCode[each]: lambda _: bytes(size) for each in names}
+    assert pod.ask(OperationCode[name], b"").done
+
+    answers = {each: pod.ask(OperationCode[each], b"") for each in names}
+
+    assert [each for each in names if not answers[each].done] == waiting
+    await settled()
+    assert {*map(status, answers.values())} == {Status.RESULT}
+
+
+@on_lone_pod
+async def test_a_finish_for_a_replica_that_is_absent_or_blank_is_unavailable(pod):
+    pod.host.lifecycle.begin_empty(5, 1)
+    assert {status(pod.ask(OperationCode.FINISH, b"", it)) for it in (5, 9)} == {Status.UNAVAILABLE}
+
+
+@pytest.mark.parametrize("meanwhile", [None, "rebuilding", "has_ended", "raft"])
+@on_lone_pod
+async def test_a_page_is_given_up_if_its_replica_has_lost_its_items_meanwhile(pod, meanwhile):
+    later, codes = Pending(), (OperationCode.SCAN, OperationCode.GET_ITEM)
+    pod.node.items._of(pod.hosted)[1].update(dict.fromkeys(codes, lambda _: later))
+    page, single = (pod.ask(code, b"") for code in codes)
+
+    with pytest.MonkeyPatch.context() as patch:
+        if meanwhile:
+            patch.setattr(pod.hosted, meanwhile, object())
+        later.resolve(b"items")
+
+    assert status(page) is (Status.UNAVAILABLE if meanwhile else Status.RESULT)
+    assert status(single) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_request_in_steps_goes_on_later_and_looks_at_the_disk_only_in_its_first(pod):
+    disk = pod.node.items.disk_reads = SimpleNamespace(is_watching=True, is_checking=False)
+    disk.begin, seen = lambda: setattr(disk, "is_checking", True), []
+
+    def step(guard):
+        seen.append((disk.is_checking, guard.is_eventual))
+        if len(seen) < 3:
+            raise MoreSteps
+
+    answer_with(pod, OperationCode.GET_ITEM, step)
+    answer = pod.get(flags=EVENTUAL)
+    assert not answer.done
+    await settled()
+
+    assert (status(answer), seen) == (Status.RESULT, [(True, True), (False, True), (False, True)])
+
+
+@on_lone_pod
+async def test_a_write_behind_a_proposed_description_is_judged_by_that(pod):
+    seen, protected = [], TABLE.changed(deletion_protection=True)
+    answer_with(pod, OperationCode.PUT_ITEM, lambda _: seen.append(pod.hosted.state.table))
+    pod.hosted.propose_change(EntryKind.DESCRIBE, describe_body(protected, 0))
+
+    write = pod.put()
+    await settled()
+
+    assert (status(write), seen) == (Status.RESULT, [protected])
+
+
+@on_lone_pod
+async def test_a_missing_key_does_not_close_the_home_of_all_tables_tokens(pod):
+    answer_with(pod, OperationCode.PREPARE, lambda _: None)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pod.host, "keys", SimpleNamespace(refusal=lambda _: "locked"))
+        home = replace(pod.hosted.state, table=TABLE.changed(identifier=SYSTEM_IDENTIFIER))
+        patch.setattr(pod.hosted, "state", home)
+        assert status(pod.ask(OperationCode.PREPARE, b"")) is Status.RESULT

@@ -6,8 +6,9 @@ from dataclasses import astuple, replace
 import pytest
 
 from stator_core.engine.partitions.changes import describe_body, follow_body
-from stator_core.engine.partitions.state import EXPIRIES, place_key
+from stator_core.engine.partitions.state import EXPIRIES, FeedCursor, place_key
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys.bounds import bound_text
 from stator_core.model.tables import table
 from stator_core.model.tables.table import TimeToLive
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -157,3 +158,108 @@ async def test_a_neighbour_is_not_taken_over_by_a_fill_of_expiries_that_would_sk
     await settled()
 
     assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2}) is refused
+
+
+class Feed:
+    """The upper half's changes, by their timestamps, and a consumer that has none of them."""
+
+    def __init__(self, pod, monkeypatch, *stamps, consumer="an index"):
+        self.stamps, self.delivered, self.hurried = [*stamps], 0, []
+        right = pod.partitions[2]
+        right.state = replace(right.state, cursors=(FeedCursor(consumer, 0),))
+        pod.host.on_feed_changed = lambda hosted: self.hurried.append(hosted.awaited_stamp)
+        monkeypatch.setattr(range_requests, "last_undelivered", self._last_undelivered)
+        monkeypatch.setattr(
+            range_requests, "has_delivered", lambda *it: not self._last_undelivered(*it)
+        )
+
+    def _last_undelivered(self, _store, _state, until=2**64):
+        return max((each for each in self.stamps if self.delivered < each < until), default=None)
+
+
+async def looked():
+    await asyncio.sleep(2 * range_requests.LOOK_SECONDS)
+
+
+@on_lone_pod
+async def test_a_partition_freezes_once_its_consumers_have_what_it_had_when_asked(pod, monkeypatch):
+    await pod.split()
+    feed = Feed(pod, monkeypatch, 5)
+    answer = pod.ask(OperationCode.FREEZE, left_of(pod), 2)
+    await looked()
+    feed.stamps.append(6)
+    feed.delivered = 4
+    await looked()
+    assert (status(answer), feed.hurried) == (None, [5])
+
+    feed.delivered = 5
+    await looked()
+
+    assert status(answer) is Status.RESULT and pod.partitions[2].state.frozen_for is not None
+
+
+@pytest.mark.parametrize("consumer, stamps", [("an index", []), (EXPIRIES, [5])])
+@on_lone_pod
+async def test_a_partition_that_owes_no_consumer_anything_freezes_at_once(
+    pod, monkeypatch, consumer, stamps
+):
+    await pod.split()
+    Feed(pod, monkeypatch, *stamps, consumer=consumer)
+    assert status(pod.ask(OperationCode.FREEZE, left_of(pod), 2)) is Status.RESULT
+
+
+@pytest.mark.parametrize("is_deposed", [False, True])
+@on_lone_pod
+async def test_a_freeze_waits_for_a_write_in_the_log_while_its_replica_leads(
+    pod, monkeypatch, is_deposed
+):
+    await pod.split()
+    Feed(pod, monkeypatch)
+    pod.is_answering = False
+    pod.put(HIGH, 2)
+    await settled()
+    answer = pod.ask(OperationCode.FREEZE, left_of(pod), 2)
+    await looked()
+    assert status(answer) is None
+
+    if is_deposed:
+        pod.partitions[2].resign()
+    await pod.answer_again()
+    await looked()
+
+    assert status(answer) is (Status.UNAVAILABLE if is_deposed else Status.RESULT)
+
+
+@on_lone_pod
+async def test_a_table_is_not_cut_among_the_keys_of_one_hash(pod):
+    assert is_refused(pod, OperationCode.SPLIT, {"at_key": bound_text((HALF, b"k")), "child_id": 2})
+
+
+@pytest.mark.parametrize(
+    "has_ended, is_filling, is_described, refused",
+    [
+        (True, True, False, True),
+        (False, True, True, True),
+        (False, True, False, False),
+        (False, False, True, False),
+    ],
+)
+@on_lone_pod
+async def test_no_split_comes_between_the_end_of_a_stream_and_its_triggers_existing_items(
+    pod, monkeypatch, has_ended, is_filling, is_described, refused
+):
+    position = range_requests.feed_position
+    monkeypatch.setattr(position, "owes_items_of_ended_stream", lambda *_: has_ended)
+    monkeypatch.setattr(position, "streams_awaiting_items", lambda *_: is_filling)
+    if is_described:
+        pod.hosted.propose_change(EntryKind.DESCRIBE, describe_body(TABLE, 0))
+
+    assert is_refused(pod, OperationCode.SPLIT, {"at_hash": f"{HALF:x}", "child_id": 2}) is refused
+
+
+@on_lone_pod
+async def test_one_description_at_a_time_enters_the_log(pod):
+    last = pod.hosted.raft.last_index
+    for revision in (5, 6):
+        pod.ask(OperationCode.DESCRIBE, {"table": table.to_json(TABLE.changed(revision=revision))})
+    assert pod.hosted.raft.last_index == last + 1
