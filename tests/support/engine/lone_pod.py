@@ -155,3 +155,9 @@ def on_lone_pod(test):
 
     outer.__signature__ = inspect.Signature([*inspect.signature(test).parameters.values()][1:])
     return outer
+
+
+def answer_with(pod, code, operation):
+    """Replace an operation by one that is given the key guard."""
+    _, operations, guard, _ = pod.node.items._of(pod.hosted)
+    operations[code] = lambda _: operation(guard) or b""

@@ -39,6 +39,7 @@ from stator_core.model.feeds.stream_shards import partition_of
 from stator_core.model.formats.change_format import feed_bounds
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.deletion import Undeletion
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill, Table, TimeToLive
 from stator_core.raft.messages import Configuration
@@ -378,3 +379,46 @@ def test_a_kept_table_fills_a_new_index_unless_a_job_left_it_unfinished(is_unfin
     table = kept(INDEXED).changed(deletion=replace(DELETION, is_unfinished=is_unfinished))
 
     assert [each.name for each in described(MUSIC, table).cursors] == names
+
+
+DEFERRED, FILLING, FILLED = Fill(defers_indexes=True), Fill(), Fill(is_done=True)
+
+
+@pytest.mark.parametrize(
+    "is_local, history, is_filled",
+    [
+        (False, [(DEFERRED, 0), (FILLING, 0)], False),
+        (True, [(DEFERRED, 0), (DEFERRED, 0)], False),
+        (True, [(DEFERRED, 0), (FILLING, 0), (FILLING, 0)], True),
+        (True, [(DEFERRED, 0), (FILLING, 0), (FILLED, 0)], False),
+        (True, [(FILLING, 0), (FILLED, 1)], True),
+        (True, [(FILLING, 0), (FILLED, 1), (FILLED, 1)], True),
+        (True, [(FILLED, 1), (FILLED, 1)], False),
+        (True, [(None, 0), (None, 1)], False),
+    ],
+)
+def test_local_indexes_are_filled_until_their_job_is_done_and_after_its_tables_undeletion(
+    is_local, history, is_filled
+):
+    """`history` has each description's fill and count of undeletions."""
+    table = table_of(
+        KeySchema=keys("pk", "sk"),
+        AttributeDefinitions=attributes(pk="S", sk="S", g="S"),
+        **{f"{'Local' if is_local else 'Global'}SecondaryIndexes": [index("ByG", "pk", "g")]},
+    )
+    first, *later = (
+        replace(table, fill=fill, undeletion=Undeletion(count, "id") if count else None)
+        for fill, count in history
+    )
+    state = replace(MUSIC, table=first)
+    for each in later:
+        state = described(state, each)
+
+    assert (state.cursor(LOCAL_INDEXES) is not None) is is_filled
+
+
+def test_an_undeletion_renames_the_partitions_of_a_table_and_of_its_indexes():
+    undeleted = replace(MUSIC.table, name="Songs", undeletion=Undeletion(1, "id"))
+    for suffix in ("", "/ByG"):
+        state = replace(MUSIC, descriptor=replace(MUSIC.descriptor, table_name=f"Music{suffix}"))
+        assert described(state, undeleted).descriptor.table_name == f"Songs{suffix}"

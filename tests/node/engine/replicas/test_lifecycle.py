@@ -17,6 +17,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.engine.storage.log_store import ended_record, read_replica, replica_operation
+from stator_node.engine.storage.worker.range_walks import applied_index
 from support.engine.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, stored_key
 from support.engine.scripted_links import music, partition
 
@@ -302,3 +303,76 @@ async def test_a_parent_is_not_created_after_its_child_has_arrived(pod, has_vote
     await answered.wait()
 
     assert 7 not in pod.partitions or pod.partitions[7].state is None
+
+
+@pytest.mark.parametrize("meanwhile", ["nothing", "it is replaced", "it stops", "a later snapshot"])
+@on_lone_pod
+async def test_a_first_snapshot_is_ended_with_its_items_only_if_it_is_still_awaited(pod, meanwhile):
+    lifecycle, state, done = pod.host.lifecycle, other_on("n1", "n2", "n3"), []
+    blank, key = lifecycle.begin_empty(5, 1), state.item_bounds()[0] + b"of a later state"
+    pod.host.snapshots.chunk_received(5, Chunk("first", 0, 1, 0, [], state, None))
+    await settled()
+    pod.store.write([("items", key, b"an item")], sync=True)
+
+    lifecycle.create(state, lambda: done.append(True))
+    blank.stopped = meanwhile == "it stops"
+    if meanwhile == "it is replaced":
+        lifecycle.begin_empty(5, 2)
+    elif meanwhile == "a later snapshot":
+        blank.needs_snapshot = 2
+    await settled()
+
+    is_ended = meanwhile == "nothing"
+    assert done and blank.rebuilding is not is_ended
+    assert (pod.store.get(key) is None, blank.next_chunk is None) == (is_ended, is_ended)
+
+
+@on_lone_pod
+async def test_a_child_that_has_a_later_replica_here_loses_the_parents_items_and_no_record(pod):
+    pod.put(HIGH)
+    pod.host.lifecycle.begin_empty(2, 4)
+    await settled()
+
+    await split_unled(pod)
+
+    record = read_replica(pod.store, 2)
+    assert (record.replica_id, record.destroyed, pod.store.get(stored_key(HIGH))) == (
+        4,
+        False,
+        None,
+    )
+
+
+@on_lone_pod
+async def test_no_replica_begins_until_the_former_is_durably_destroyed(pod):
+    lifecycle = pod.host.lifecycle
+    pod.hold_syncs()
+    lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
+    assert not lifecycle.may_begin(1, 2)
+
+    await pod.release_syncs()
+
+    assert lifecycle.may_begin(1, 2) and lifecycle.tombstones == {1: 1}
+
+
+@on_lone_pod
+async def test_a_source_neither_loses_a_replica_nor_gets_one(pod):
+    lifecycle, pod.host.is_source = pod.host.lifecycle, lambda _: True
+
+    lifecycle.destroy(SupervisorOrdered(1, 1), lambda: None)
+    lifecycle.create(other_on("n1"), lambda: None)
+    await settled()
+
+    assert [*pod.partitions] == [1] and not lifecycle.may_begin(5, 1)
+
+
+@on_lone_pod
+async def test_a_start_wipes_the_log_that_a_crash_has_left_of_a_merged_replica(pod):
+    await pod.split()
+    pod.store.write([replica_operation(2, ended_record(pod.partitions[2].state))], sync=True)
+    await pod.kill()
+    assert applied_index(pod.store, 2)
+
+    await pod.start()
+
+    assert [*pod.partitions] == [1] and not applied_index(pod.store, 2)

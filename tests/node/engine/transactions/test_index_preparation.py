@@ -7,13 +7,24 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.engine.full_disk import Space
 from stator_core.errors import (
     OutcomeUnknown,
     ResourceNotFoundException,
+    ServiceUnavailable,
     TransactionCanceledException,
 )
+from stator_node.engine.transactions.index_preparation import (
+    ENTRIES_AT_ONCE_MAX,
+    IndexPreparation,
+    needs_preparation,
+)
+from stator_node.pending import Pending
+from support.engine.held_executor import put_action
+from support.engine.partition_states import INDEXED
 from support.one_node import CALLER, Node, item, table_body
 from support.table_bodies import attributes
+from support.table_bodies import index as local_index
 from support.virtual_hosts import in_virtual_time
 
 COUNT = 40
@@ -115,4 +126,42 @@ async def test_a_table_that_is_deleted_meanwhile_gets_nothing():
     node.router._engine._serving = Node().catalog.serving  # DeleteTable would take too long.
 
     with pytest.raises(ResourceNotFoundException):
+        await written
+
+
+def test_only_many_index_entries_need_a_preparation():
+    actions = [put_action(INDEXED, "a")] * ENTRIES_AT_ONCE_MAX
+    assert not needs_preparation(actions) and needs_preparation([*actions, actions[0]])
+
+
+@pytest.mark.parametrize("is_current", [True, False])
+@in_virtual_time
+async def test_entries_are_encrypted_ahead_also_behind_a_refused_action_and_then_forgotten(
+    is_current,
+):
+    node, ahead = Node(), []
+    node.store.encrypt_ahead, node.store.forget_encrypted_ahead = ahead.append, ahead.clear
+    table = await node.create(table_body(LocalSecondaryIndexes=[local_index("by-b", "pk", "b")]))
+    refused = put_action(table, "a", Item=item(b=1), ConditionExpression="attribute_exists(pk)")
+    preparation = IndexPreparation(node.executor, lambda _: table if is_current else INDEXED)
+
+    assert list(preparation.steps([refused, put_action(table, "b", Item=item("b", b=1))])) == [None]
+
+    assert len(ahead) == is_current
+    preparation.close()
+    assert not ahead
+
+
+@in_virtual_time
+async def test_it_waits_for_room_in_the_commit_and_is_refused_if_the_disk_has_filled_meanwhile():
+    node, written = await half_prepared()
+    node.commit.room_bytes, node.commit.room = -1, lambda: room
+    room = Pending()
+    await asyncio.sleep(0.1)
+    assert not written.done
+
+    node.commit.space = Space.FULL
+    room.resolve(None)
+
+    with pytest.raises(ServiceUnavailable, match="disk is full"):
         await written

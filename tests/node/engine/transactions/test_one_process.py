@@ -8,6 +8,7 @@ import orjson
 import pytest
 
 from stator_core.engine.full_disk import Space
+from stator_core.engine.transactions.invocations import Invocation
 from stator_core.errors import (
     InternalServerError,
     ServiceUnavailable,
@@ -140,3 +141,17 @@ def test_a_write_tells_a_replay_and_a_cancellation_and_is_refused_by_a_full_disk
     executor.commit.space = Space.FULL
     with pytest.raises(ServiceUnavailable, match="disk is full"):
         OneProcess(executor, None).write(actions, None)
+
+
+@pytest.mark.parametrize("is_resent", [False, True])
+def test_only_a_resent_calls_cancellation_also_cancels_its_other_attempts(is_resent):
+    executor, token = HeldExecutor(), (b"t" * 16, b"f" * 16)
+    engine, call = OneProcess(executor, None), Invocation(b"n" * 16, 0, False)
+    actions = [put_action(music(), "a", ConditionExpression="attribute_exists(pk)")]
+
+    engine.write(actions, token, call._replace(is_resent=is_resent))
+    engine.write([put_action(music(), "a")], None)
+    late = engine.write(actions, token, call)
+    executor.commit.apply()
+
+    assert isinstance(late.error, TransactionCanceledException) is is_resent

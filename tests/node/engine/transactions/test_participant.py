@@ -10,7 +10,7 @@ import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.engine.full_disk import Space
-from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions import messages, steps, tokens
 from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Finish, Outcome, Votes
 from stator_core.errors import (
     ServiceUnavailable,
@@ -20,6 +20,8 @@ from stator_core.errors import (
 from stator_core.model.formats import change_format
 from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, lock_write
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.request_steps import MoreSteps
 from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.transactions import participant
 from stator_node.engine.transactions.lock_queues import LockQueues
@@ -29,6 +31,7 @@ from stator_node.engine.transport.frame_format import Status
 from support.engine.held_commit import lock_on
 from support.engine.held_executor import HeldExecutor, put_action
 from support.engine.lone_pod import HIGH, LOW, on_lone_pod, settled, status, stored_key
+from support.engine.partition_states import INDEXED
 from support.engine.scripted_links import music
 from support.engine.two_tables import AWAY, BOTH, HOME, add, at, codes_of, on_two_tables, put
 from support.one_node import item, table_body
@@ -384,3 +387,73 @@ def test_an_absent_item_has_another_version_wherever_deletions_may_have_gone_unc
     assert version() == version()
     for changed in ("partition_id", "range_epoch", "term", "deletions"):
         assert version(**{changed: 2}) != version()
+
+
+def with_three_locks(table=None):
+    """Return a replica, and the finishes that commit the locks of its attempt."""
+    it = Replica(table)
+    actions = [put_action(it.state.table, name) for name in "abc"]
+    it.verdict(it.steps.prepare(messages.step_body(it.attempt, actions)))
+    it.commit.answer_piggybacked = lambda answer, _: it.commit.answer_after(
+        it.commit.collecting, answer
+    )
+    return it, messages.finish_body([Finish(each.key[:12], it.attempt.id, 5) for each in actions])
+
+
+def test_a_finish_of_many_bytes_goes_on_once_its_first_step_is_applied(monkeypatch):
+    monkeypatch.setattr(participant, "STEP_BYTES", 2 * len(b'{"pk":{"S":"a"}}'))
+    it, body = with_three_locks()
+
+    for left, error in ((1, MoreSteps), (0, type(None))):
+        answer = it.steps.finish(body)
+        assert not answer.done
+        it.commit.apply()
+        assert (len(it.commit.open.locks), type(answer.error)) == (left, error)
+
+
+def test_a_finish_of_many_index_entries_goes_on_without_waiting(monkeypatch):
+    monkeypatch.setattr(participant, "FINISH_INDEX_BYTES", 2 * participant.INDEX_BYTES)
+    it, body = with_three_locks(INDEXED)
+
+    with pytest.raises(MoreSteps):
+        it.steps.finish(body)
+
+    assert it.commit.collecting.waiters, "or its entry would not be proposed"
+    it.commit.apply()
+    assert len(it.commit.open.locks) == 1
+
+
+def test_a_finish_of_large_items_takes_one_step_at_a_time_and_is_asked_for_again():
+    it, body = with_three_locks()
+    write_view = it.write_view()
+    write_view.is_step_full, it.write_view = lambda: True, lambda: write_view
+
+    for left in (2, 1, 0):
+        answer = it.steps.finish(body)
+        with pytest.raises(NotLeading):
+            it.steps.finish(body)
+        it.commit.apply()
+        assert (len(it.commit.open.locks), type(answer.error)) == (left, NotLeading)
+
+
+def test_recovery_is_hurried_only_by_a_retry_that_meets_a_claim_beyond_its_seconds():
+    it = Replica()
+    it.steps._guard.check = it.guarded.append
+    attempt = it.attempt._replace(id=steps.attempt_id(1, 7, 2), token=b"t" * 16)
+    key, body = tokens.key_of(attempt.token), messages.step_body(attempt)
+    claimed = it.verdict(it.steps.prepare(body))
+    assert (claimed.outcome, it.guarded) == (Outcome.DONE, [key])
+    assert [each for _, each in it.needed] == tokens.records_of(key, None)
+
+    for milliseconds, is_hurried in ((1_999, False), (2_001, True)):
+        it.stamps.observe(claimed.stamp + stamp_at(milliseconds))
+        assert it.verdict(it.steps.prepare(body)).outcome is Outcome.IN_PROGRESS
+        assert it.commit.open.locks == {key: is_hurried}
+
+
+def test_a_sealed_partition_names_the_primaries_of_its_locks():
+    it = Replica()
+    elsewhere = it.attempt._replace(primary=(9).to_bytes(4) + bytes(8))
+    it.steps.prepare(messages.step_body(elsewhere, [put_action(music(), "a")]))
+
+    assert it.steps.awaited_tables(SimpleNamespace(holds=lambda _: True), b"[]") == b"[9]"

@@ -5,7 +5,11 @@ import asyncio
 import pytest
 
 from stator_core.model.evidence.replicas import SupervisorOrdered
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import STEP_ENTRIES, PageInSlices
+from stator_node.engine.transport.frame_format import Status
+from stator_node.pending import Pending
+from support.engine.lone_pod import on_lone_pod, status
 from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index
 from support.virtual_hosts import in_virtual_time
@@ -52,3 +56,19 @@ async def test_a_page_of_a_local_index_is_read_again_at_another_replica(lose, mo
         waiting[0].go_on_later(None)
 
         assert (await scan)["Count"] == COUNT
+
+
+@pytest.mark.parametrize("meanwhile", [None, "rebuilding", "has_ended", "raft"])
+@on_lone_pod
+async def test_a_page_is_given_up_if_its_replica_has_lost_its_items_meanwhile(pod, meanwhile):
+    later, codes = Pending(), (OperationCode.SCAN, OperationCode.GET_ITEM)
+    pod.node.items._of(pod.hosted)[1].update(dict.fromkeys(codes, lambda _: later))
+    page, single = (pod.ask(code, b"") for code in codes)
+
+    with pytest.MonkeyPatch.context() as patch:
+        if meanwhile:
+            patch.setattr(pod.hosted, meanwhile, object())
+        later.resolve(b"items")
+
+    assert status(page) is (Status.UNAVAILABLE if meanwhile else Status.RESULT)
+    assert status(single) is Status.RESULT

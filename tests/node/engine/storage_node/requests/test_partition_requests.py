@@ -54,6 +54,7 @@ from support.engine.lone_pod import (
     LEASE_SECONDS,
     LOW,
     TABLE,
+    answer_with,
     on_lone_pod,
     settled,
     status,
@@ -323,17 +324,12 @@ async def test_a_client_is_served_where_its_key_is_and_does_not_count_as_backgro
     pod.host.keys = None
 
 
-def answer_with(pod, code, operation):
-    """Replace an operation by one that is given the key guard."""
-    _, operations, guard, _ = pod.node.items._of(pod.hosted)
-    operations[code] = lambda _: operation(guard) or b""
-
-
 @on_lone_pod
-async def test_a_replica_that_is_absent_blank_or_stopped_answers_no_read(pod):
+async def test_a_replica_that_is_absent_blank_or_stopped_answers_nothing(pod):
     pod.host.lifecycle.begin_empty(5, 1)
     pod.hosted.stopped, pod.host.keys = True, SimpleNamespace(refusal=lambda _: None)
     assert {status(pod.get(LOW, each, EVENTUAL)) for each in (1, 5, 9)} == {Status.UNAVAILABLE}
+    assert {status(pod.ask(OperationCode.FINISH, b"", it)) for it in (5, 9)} == {Status.UNAVAILABLE}
 
 
 @on_lone_pod
@@ -468,18 +464,6 @@ async def test_no_key_is_checked_for_locks_while_there_are_none(pod):
 
 
 @on_lone_pod
-async def test_a_seal_keeps_clients_from_its_tables_items_until_the_revision_is_applied(pod):
-    codes = OperationCode.GET_ITEM, OperationCode.READ_CHANGES, OperationCode.FINISH
-    for code in codes:
-        answer_with(pod, code, lambda _: None)
-    seals, revision = pod.host.seals.revisions, pod.hosted.state.table.revision
-
-    for sealed, of_items in ((revision + 1, Status.UNAVAILABLE), (revision, Status.RESULT)):
-        seals[TABLE.identifier] = sealed
-        assert [status(pod.ask(it, b"")) for it in codes] == [of_items, *[Status.RESULT] * 2]
-
-
-@on_lone_pod
 async def test_an_undeleted_table_refuses_a_nameless_request_that_was_meant_for_the_former(pod):
     undeleted = copy.copy(TABLE)
     object.__setattr__(undeleted, "undeletion", SimpleNamespace(count=1))
@@ -572,28 +556,6 @@ async def test_a_heavy_request_makes_only_its_own_kind_wait_for_the_next_iterati
     assert [each for each in names if not answers[each].done] == waiting
     await settled()
     assert {*map(status, answers.values())} == {Status.RESULT}
-
-
-@on_lone_pod
-async def test_a_finish_for_a_replica_that_is_absent_or_blank_is_unavailable(pod):
-    pod.host.lifecycle.begin_empty(5, 1)
-    assert {status(pod.ask(OperationCode.FINISH, b"", it)) for it in (5, 9)} == {Status.UNAVAILABLE}
-
-
-@pytest.mark.parametrize("meanwhile", [None, "rebuilding", "has_ended", "raft"])
-@on_lone_pod
-async def test_a_page_is_given_up_if_its_replica_has_lost_its_items_meanwhile(pod, meanwhile):
-    later, codes = Pending(), (OperationCode.SCAN, OperationCode.GET_ITEM)
-    pod.node.items._of(pod.hosted)[1].update(dict.fromkeys(codes, lambda _: later))
-    page, single = (pod.ask(code, b"") for code in codes)
-
-    with pytest.MonkeyPatch.context() as patch:
-        if meanwhile:
-            patch.setattr(pod.hosted, meanwhile, object())
-        later.resolve(b"items")
-
-    assert status(page) is (Status.UNAVAILABLE if meanwhile else Status.RESULT)
-    assert status(single) is Status.RESULT
 
 
 @on_lone_pod
