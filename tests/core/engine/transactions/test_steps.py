@@ -256,3 +256,25 @@ def test_the_records_that_a_step_may_read_are_those_of_its_token_and_its_attempt
     assert steps.records_of(WITH_TOKEN._replace(id=NO_DIGEST)) == [
         MEMO + FIRST.primary + WITH_TOKEN.token
     ]
+
+
+@pytest.mark.parametrize("table", [TABLE, active(table_body())], ids=["indexed", "plain"])
+def test_a_finish_stores_the_keys_that_the_primary_would(table):
+    away, primary = Partition(), Partition()
+    for request in (put(b=1).request, DeleteItem("Music", key())):
+        actions = [Action(table, KEY, request, None)]
+        primary.do(steps.decide, FIRST, actions, NO_VOTES)
+        away.do(steps.prepare, FIRST, actions)
+
+        away.store(steps.finish(table, away.write_view.lock(KEY), 9, away.write_view))
+
+        assert away.stored.keys() == primary.stored.keys()
+
+
+def test_a_step_that_is_too_slow_for_its_attempt_writes_nothing():
+    partition = Partition()
+    partition.write_view.is_step_full = lambda: True
+
+    assert partition.do(steps.prepare, FIRST, [put()]).outcome is Outcome.TOO_SLOW
+    assert partition.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.TOO_SLOW
+    assert partition.stored == {}

@@ -14,7 +14,11 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, RequestVote
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
+from stator_node.engine.replicas.lifecycle import (
+    NEW_CAMPAIGN_SECONDS,
+    ReplicaLifecycle,
+    awaits_first_state,
+)
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.engine.storage.log_store import ended_record, read_replica, replica_operation
 from stator_node.engine.storage.worker.range_walks import applied_index
@@ -376,3 +380,17 @@ async def test_a_start_wipes_the_log_that_a_crash_has_left_of_a_merged_replica(p
     await pod.start()
 
     assert [*pod.partitions] == [1] and not applied_index(pod.store, 2)
+
+
+@pytest.mark.parametrize("replica_id, is_fetching", [(1, False), (1, True), (2, False)])
+@on_lone_pod
+async def test_a_replica_awaits_its_first_state_only_while_no_files_are_on_their_way(
+    pod, replica_id, is_fetching
+):
+    blank = pod.host.lifecycle.begin_empty(5, 1)
+    pod.host.snapshots.chunk_received(5, Chunk("first", 0, 1, 0, [], other_on("n1", "n2"), None))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(blank, "received", object())
+        patch.setattr(blank, "arrival", object() if is_fetching else None)
+
+        assert awaits_first_state(blank, replica_id) is (replica_id == 1 and not is_fetching)

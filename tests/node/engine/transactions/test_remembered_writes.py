@@ -16,7 +16,7 @@ from stator_core.errors import (
     OutcomeUnknown,
     ThrottlingException,
 )
-from stator_core.model.formats.transaction_format import read_memo
+from stator_core.model.formats.transaction_format import lock_write, read_memo
 from stator_core.requests.items import put_item
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.deduplication import NamedWrite
@@ -24,6 +24,7 @@ from stator_node.engine.transactions.remembered_writes import RememberedWrites, 
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import as_pending
 from support.capacity.metered import OneProcess, on
+from support.engine.held_commit import lock_on
 from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
 
 on_both_forms = pytest.mark.parametrize("members", [{}, {"ReturnValues": "ALL_OLD"}])
@@ -142,3 +143,15 @@ async def test_a_store_that_has_failed_begins_no_write(served):
     with pytest.raises(InternalServerError):
         RememberedWrites(served.executor).write(TABLE, write.request, write.key, write.invocation)
     served.commit.failed = None
+
+
+@on_both_forms
+@on_lone_pod
+async def test_a_lock_refuses_a_new_write_but_no_repeat(pod, members):
+    await sent(pod, repeated := named(LOW, **members))
+    pod.store.write([lock_write(lock_on(repeated.key))], sync=True)
+    pod.hosted.commit.open.locks[repeated.key] = False
+    pod.node.items._lock_resolver.settle = lambda *_, **__: as_pending(True)
+
+    assert b"Conflict" in (await sent(pod, named(LOW, b"another", **members))).result().body
+    assert status(await sent(pod, repeated)) is Status.RESULT
