@@ -3,8 +3,6 @@
 import asyncio
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transport.frame_format import Status
-from support.engine.lone_pod import TABLE, answer_with, on_lone_pod, status
 from support.engine.two_tables import AWAY, HOME, on_two_tables
 
 
@@ -39,15 +37,3 @@ async def test_a_seal_goes_also_from_a_node_without_a_replica_of_its_table(clust
     await pod.kill()
     await pod.start()
     assert pod.node.host.seals.revisions == {2: 1}
-
-
-@on_lone_pod
-async def test_a_seal_keeps_clients_from_its_tables_items_until_the_revision_is_applied(pod):
-    codes = OperationCode.GET_ITEM, OperationCode.READ_CHANGES, OperationCode.FINISH
-    for code in codes:
-        answer_with(pod, code, lambda _: None)
-    seals, revision = pod.host.seals.revisions, pod.hosted.state.table.revision
-
-    for sealed, of_items in ((revision + 1, Status.UNAVAILABLE), (revision, Status.RESULT)):
-        seals[TABLE.identifier] = sealed
-        assert [status(pod.ask(it, b"")) for it in codes] == [of_items, *[Status.RESULT] * 2]

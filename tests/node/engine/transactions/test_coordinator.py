@@ -534,3 +534,16 @@ async def test_a_table_that_is_undeleted_amid_a_transaction_is_neither_written_n
     reading.view = calls.view
     with pytest.raises(ServiceUnavailable, match="undeleted"):
         await Coordinator(reading).read([(B.table, B.key)])
+
+
+@pytest.mark.parametrize("quick", [["prepare b"], ["prepare b", "decide a", "abort 2"]])
+@in_virtual_time
+async def test_large_stored_items_get_a_slow_attempt_with_time_for_each_action(quick):
+    calls = VotingPartitions((quick[:2][-1], Outcome.TOO_SLOW), takes=1)
+
+    await Coordinator(calls).write([A, B], None)
+
+    assert calls.names == [*quick, "prepare a", "prepare b", "decide", "commit 1", "commit 2"]
+    slow = calls.steps[len(quick) :]
+    assert [round(each.seconds) for each in slow] == [15, 14, 13, 12, 12]
+    assert slow[0].attempt.lock_seconds == 15

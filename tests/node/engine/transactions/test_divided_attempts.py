@@ -97,7 +97,7 @@ def puts(names, size=10, table=1):
 
 
 QUARTER = UNDIVIDED_BYTES // 4
-HEAVY, LIGHT = puts("abcd", QUARTER + 1), puts("a") + puts("b", table=2)
+HEAVY = puts("abcd", QUARTER + 1)
 TOKEN = b"t" * 16, b"f" * 16
 
 
@@ -144,19 +144,6 @@ async def test_a_replay_locks_no_further_round():
     calls = VotingPartitions(("claim", Outcome.REPLAYED), ("decide", Outcome.REPLAYED))
     assert (await Coordinator(calls).write(HEAVY, TOKEN)).replayed
     assert calls.names == ["claim", "prepare a", "prepare b", "decide", "abort 1"]
-
-
-@pytest.mark.parametrize("quick", [["prepare b"], ["prepare b", "decide a", "abort 2"]])
-@in_virtual_time
-async def test_large_stored_items_get_a_slow_attempt_with_time_for_each_action(quick):
-    calls = VotingPartitions((quick[:2][-1], Outcome.TOO_SLOW), takes=1)
-
-    await Coordinator(calls).write(LIGHT, None)
-
-    assert calls.names == [*quick, "prepare a", "prepare b", "decide", "commit 1", "commit 2"]
-    slow = calls.steps[len(quick) :]
-    assert [round(each.seconds) for each in slow] == [15, 14, 13, 12, 12]
-    assert slow[0].attempt.lock_seconds == 15
 
 
 @pytest.mark.parametrize("excess, lock_seconds, seconds", [(0, 1, 8), (1, 50, 50)])

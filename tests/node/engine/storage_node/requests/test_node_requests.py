@@ -7,7 +7,9 @@ from dataclasses import astuple, replace
 
 import orjson
 
+from stator_core.errors import ConditionalCheckFailedException
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import refusal, refused_error
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
@@ -184,3 +186,12 @@ def test_a_snapshot_comes_no_faster_than_the_disk_takes_it() -> None:
             assert len(list(pod.store.cursor("items", *OF_TABLES))) == 16
 
     virtual_hosts.run(run())
+
+
+def test_a_refusal_is_the_same_error_at_the_gateway() -> None:
+    error = ConditionalCheckFailedException("no", Item={"pk": {"S": "a"}})
+
+    again = refused_error(refusal(error))
+
+    assert type(again) is ConditionalCheckFailedException
+    assert again.body() == error.body()

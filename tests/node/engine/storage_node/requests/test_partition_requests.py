@@ -15,7 +15,6 @@ from stator_core.engine.partitions.changes import describe_body, split_body
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.engine.transactions.messages import step_body
 from stator_core.errors import (
-    ConditionalCheckFailedException,
     ServiceUnavailable,
     ValidationException,
 )
@@ -24,7 +23,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.transaction_format import lock_write
 from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.cluster_client.partition_call import refusal, refused_error
+from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.commit import raft_commit
 from stator_node.engine.commit.request_steps import MoreSteps
 from stator_node.engine.commit.storage_errors import StorageError
@@ -144,22 +143,9 @@ def test_writes_are_refused_and_not_piled_up_while_a_disk_hangs(
     virtual_hosts.run(run())
 
 
-def test_an_unknown_partition_is_unavailable() -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            answer = await cluster.ask("n0", 99, OperationCode.PUT_ITEM, PUT)
-            assert answer.status is Status.UNAVAILABLE
-
-    virtual_hosts.run(run())
-
-
-def test_a_refusal_is_the_same_error_at_the_gateway() -> None:
-    error = ConditionalCheckFailedException("no", Item={"pk": {"S": "a"}})
-
-    again = refused_error(refusal(error))
-
-    assert type(again) is ConditionalCheckFailedException
-    assert again.body() == error.body()
+@on_lone_pod
+async def test_an_unknown_partition_is_unavailable(pod):
+    assert status(pod.put(partition_id=99)) is Status.UNAVAILABLE
 
 
 @pytest.mark.parametrize("is_deposed, answer", [(False, Status.RESULT), (True, Status.REDIRECT)])
@@ -596,3 +582,15 @@ async def test_a_missing_key_does_not_close_the_home_of_all_tables_tokens(pod):
         home = replace(pod.hosted.state, table=TABLE.changed(identifier=SYSTEM_IDENTIFIER))
         patch.setattr(pod.hosted, "state", home)
         assert status(pod.ask(OperationCode.PREPARE, b"")) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_seal_keeps_clients_from_its_tables_items_until_the_revision_is_applied(pod):
+    codes = OperationCode.GET_ITEM, OperationCode.READ_CHANGES, OperationCode.FINISH
+    for code in codes:
+        answer_with(pod, code, lambda _: None)
+    seals, revision = pod.host.seals.revisions, pod.hosted.state.table.revision
+
+    for sealed, of_items in ((revision + 1, Status.UNAVAILABLE), (revision, Status.RESULT)):
+        seals[TABLE.identifier] = sealed
+        assert [status(pod.ask(it, b"")) for it in codes] == [of_items, *[Status.RESULT] * 2]
