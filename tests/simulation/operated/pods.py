@@ -66,6 +66,9 @@ class Pool:
     def __repr__(self):
         return self.label
 
+    def note_joined(self, node, incarnation):
+        """A pod stays in its StoragePool, whatever its incarnation."""
+
     def processes(self, command):
         return [it for it in self.members.values() if it.command == command and not it.is_lost]
 

@@ -57,6 +57,20 @@ class _Stalling:
                 self._inbound.raft_received(sender, *each)
 
 
+class _PoolsObserver:
+    """Stands for the observer of the pool that a node's replicas belong to."""
+
+    def __init__(self, process):
+        self._process = process
+
+    def __getattr__(self, name):
+        region, engine = self._process.region, self._process.engine
+        # A birth stores its replica before the node takes the new pool's name.
+        if region.successor and engine and not engine.host.links.hello.incarnation.name:
+            region = region.successor
+        return getattr(region.observer, name)
+
+
 class Process:
     """A machine, and a keeper that starts its command again whenever that has ended.
 
@@ -137,15 +151,18 @@ class Process:
 
     def open_disk(self):
         if self.command == "node" and self.region.observer:
-            return ObservedDisk(self.node.disk, self.region.observer)
+            return ObservedDisk(self.node.disk, _PoolsObserver(self))
         return self.node.disk
 
     def watch(self, engine):
         """Note a storage node's engine, and have Raft's invariants checked on it."""
         self.engine, host = engine, engine.host
         engine.server.inbound = _Stalling(engine.server.inbound, self.region.stalled)
-        if observer := self.region.observer:
-            send, on_changed = host.send, host.on_changed
+        if "metered" not in self._run.plan.features:  # That runs older commits too.
+            incarnation = host.links.hello.incarnation
+            incarnation.when_known(lambda: self.region.note_joined(self, incarnation.name))
+        if self.region.observer:
+            observer, send, on_changed = _PoolsObserver(self), host.send, host.on_changed
             host.send = lambda it, message: (check_durable(message, it.log), send(it, message))[1]
             host.on_changed = lambda it: (observer.changed(it), on_changed(it))
         return engine
@@ -206,7 +223,7 @@ class Region:
     """One pool, or with `size` 1 a single process. A pool that replaces it is another object.
 
     One that a recovery makes has a `predecessor`, whose cluster id, gateways and supervisors it
-    takes over. It begins without nodes.
+    takes over. It begins without nodes, but the predecessor's empty ones may join it.
     """
 
     def __init__(self, run, name, size, outside, generation=0, predecessor=None):
@@ -215,6 +232,7 @@ class Region:
         self.label = name[:2] + (str(generation + 1) if generation else "")
         self.predecessor, self.successor = predecessor, None
         self.cluster_id = predecessor.cluster_id if predecessor else self.label
+        self.incarnation = ""
         self.is_lost = False
         self.kept_seconds = run.plan.limits.get("kept_seconds", DAY)
         self.earlier_owners = set()  # of the pools that had its archive before
@@ -245,6 +263,15 @@ class Region:
         self._processes = self.predecessor.processes("gateway", "supervisor")
         for each in self._processes:
             each.region = self
+
+    def note_joined(self, node, incarnation):
+        """A node belongs to the pool whose incarnation it has, whichever it was started for."""
+        if not self.successor:
+            self.incarnation = incarnation
+        elif incarnation != self.incarnation:
+            self._processes.remove(node)
+            self.successor._processes.append(node)
+            node.region = self.successor
 
     def _start_processes(self):
         size, features = self.size, self.run.plan.features

@@ -35,3 +35,24 @@ def test_a_recovery_is_repeated_after_its_new_pool_was_born_and_thrown_away(monk
     assert outcome.failure == ""
     assert outcome.counts["recovery of POOL CANCELLED"] and outcome.counts["recovered table judged"]
     assert str(outcome.journal).count("leads, with epoch 1") > 2
+
+
+def test_nodes_that_never_joined_the_lost_pool_stay_in_its_successor(monkeypatch):
+    follow, spares = quorum._Person._follow, []
+
+    def follow_with_spares(person, plan, ask):
+        old = person._pool.predecessor
+        with monkeypatch.context() as meanwhile:
+            meanwhile.setattr(old, "is_lost", False)  # Once it is sealed, they cannot join it.
+            for zone in "z1", "z2", "z3":
+                old.add("node", zone)
+        spares.extend(old.processes("node")[-3:])
+        return follow(person, plan, ask)
+
+    monkeypatch.setattr(quorum, "CANCEL_SHARE", 0)
+    monkeypatch.setattr(quorum._Person, "_follow", follow_with_spares)
+    outcome = simulate(Plan(1, (3,), ("invariants",), {}, (Step("lose_two_copies", 2, 2),)))
+
+    assert outcome.failure == ""
+    assert outcome.counts["recovered table judged"]
+    assert [each.region.label for each in spares if not each.is_lost] == ["eu2"] * 3
