@@ -29,6 +29,8 @@ TEMPORARY = re.compile(
     "Throttling|ProvisionedThroughputExceeded|TransactionConflict|TransactionInProgress"
     "|ReplicatedWriteConflict|KMS key|Signature (expired|not yet)"
 )
+# What anybody may ask of a pool whose restore has not opened it. It may need a recovery first.
+BEFORE_OPENING = re.compile(r"(\w+:|Stator)?(Describe|List|Get|RecoverQuorum)")
 RESENT = " resent"  # HTTP cannot mark an attempt as the stream does, so its id ends with this.
 NO_SUPERVISOR = re.compile("nobody answers|refuses:|not answer|cluster.json|cannot be reached")
 
@@ -78,6 +80,8 @@ class Client:
 
     async def once(self, region, operation, body, *, gateway=None, port=HTTP_PORT, **signing):
         """Send one request, and return the answer's members. Raises Failed."""
+        if "key" not in signing and not BEFORE_OPENING.match(operation):
+            await self._until_open(region)
         if region.is_lost:
             raise Refused("the Region is lost")
         usable = [each for each in region.gateways if each not in self.avoided] or region.gateways
@@ -103,6 +107,11 @@ class Client:
         if status == 503 or TEMPORARY.search(text):
             raise NotDone(text)
         raise Unknown(text) if status >= 500 else Refused(text)
+
+    async def _until_open(self, region):
+        """The administrator changes nothing in a new pool but through the step that restores it."""
+        while region.restorer not in (None, asyncio.current_task()) and not region.is_lost:
+            await self.wait(f"a restore does not open {region}")
 
     async def call(
         self, region, operation, *, done_if=None, retry_if=None, check=lambda: None, **body

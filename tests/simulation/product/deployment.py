@@ -236,6 +236,7 @@ class Region:
         self.is_lost = False
         self.kept_seconds = run.plan.limits.get("kept_seconds", DAY)
         self.earlier_owners = set()  # of the pools that had its archive before
+        self.restorer = None  # the task that restores it from the archive, until a table serves
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
         self.dead = []  # the nodes that `lose_node` has left as silent members
         self.drains = Counter()  # that were ever asked for, by zone

@@ -4,6 +4,8 @@ No step goes beyond these limits:
 
 - A pool has one recovery at a time, and its lost nodes never return. The operator always accepts
   empty ranges.
+- Other steps change nothing in a lost pool's replacement until its restore has opened it. Reads,
+  faults, recoveries, denied users and other Regions reach it earlier.
 - Volumes come back only in a world of one Region, after a time without faults.
 - On tables with clients, two changes of one setting overlap only for time to live in different
   Regions. A name is used again only while no other operation may still address it.

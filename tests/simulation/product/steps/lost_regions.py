@@ -60,6 +60,8 @@ async def lose_pools(scene, *lost, begins_twice=False):
         await disasters.while_alone(_give_up_for_good, scene, lost, eventual)
         await disasters.give_up(*lost)
         replaced = {each: replace_pool(run, each) for each in lost}
+        for region in replaced.values():
+            region.restorer = asyncio.current_task()
         for old, region in replaced.items():
             run.allow_time()
             own = {each.table.name: each for each in served if each.region is old}
@@ -69,6 +71,7 @@ async def lose_pools(scene, *lost, begins_twice=False):
                 elif not old.earlier_owners and scene.maybe(0.5):
                     await _restore_into_a_serving_pool(scene, region)
                 await _restore_pool(scene, old, region, own)
+            region.restorer = None
         for copy in [each for each in eventual if each.table.copies]:
             with contextlib.suppress(Refused):  # The survivor may have been deleted.
                 await disasters.while_alone(join_again, scene, copy.table, replaced[copy.region])
@@ -215,6 +218,8 @@ async def _restore_pool(scene, lost, region, served):
             answer = await scene.client.call(region, "StatorRestoreAll", ClientToken="all", **body)
             if (shown := answer["Restore"])["Status"] != "IN_PROGRESS":
                 break
+            if any(each["Status"] == "COMPLETED" for each in shown["Tables"]):
+                region.restorer = None
             while untried:
                 scene.run.start(access.try_to_lift(region, untried.pop(), has_ended))
             await scene.client.wait(f"the pool's restore does not end: {shown}")
@@ -222,6 +227,7 @@ async def _restore_pool(scene, lost, region, served):
         shown = {"Status": str(error), "Tables": []}
     finally:
         has_ended.set()
+        region.restorer = None
     if shown["Status"] == "FAILED":
         raise Refused(f"a pool is not restored: {shown}")
     run, restored, began = scene.run, [], scene.run.now

@@ -6,6 +6,7 @@ from simulation.product.ledger import Copy
 from simulation.product.plan import Plan, Step
 from simulation.product.run import simulate
 from simulation.product.steps.kinds import KINDS, Kind
+from simulation.product.steps.lost_regions import lose_pools
 from simulation.product.steps.regions import cut_off, replicate, until_state
 
 
@@ -42,3 +43,24 @@ def test_a_replica_that_is_given_up_amid_its_fill_need_not_have_its_sources_item
 
     assert outcome.failure == ""
     assert "is incomplete" in str(outcome.journal) and outcome.counts["step give_up"]
+
+
+AMID_A_RESTORE = "create_table", "import_table", "race_on_one_name", "reuse_a_token"
+
+
+async def take_steps_amid_a_restore(scene):
+    run = scene.run
+    run.start(lose_pools(scene, *run.regions))
+    await scene.until(lambda: "is restored from" in str(run.journal), seconds=60)
+    for each in AMID_A_RESTORE:
+        run.begin_step(each, 1)
+
+
+@pytest.mark.long
+def test_steps_wait_until_a_restore_has_opened_the_new_pool(monkeypatch):
+    monkeypatch.setitem(KINDS, "restore", Kind(take_steps_amid_a_restore, True, (), (), 0))
+    steps = (Step("restore", 1, pause=3),)
+    outcome = simulate(Plan(1, (1,), ("recovery",), {"store_seconds": 0.2}, steps))
+
+    assert outcome.failure == ""
+    assert all(outcome.counts[f"step {each}"] for each in AMID_A_RESTORE)
