@@ -2,11 +2,13 @@
 
 Those hold also beside a new table of its name. Once the name is free, only a transaction's lock
 that a fault has held may add a record. If the table's key is destroyed, its recovery window stays,
-nodes become ready, and a day later nothing of it is left.
+nodes become ready, and a day later nothing of it is left. Nor is anything then left of a purged
+table's stream that has lost its majority.
 """
 
 import asyncio
 import contextlib
+from collections import Counter
 
 from simulation.product.client import Refused
 from simulation.product.hardware import KMS_SPEED
@@ -58,17 +60,52 @@ async def lost_keys_do_no_harm(run, eventually):
             await asyncio.sleep(1)
         await kept.none_returns_without_its_key(run, region)
         await _purge_what_waits_for_its_key(run, region)
+    await _let_a_day_pass(run)
+    for region in regions:
+        # A step of the clocks alone purges nothing, and one process believes it a day later.
+        skip_time(region, max(region.kept_seconds, STREAM_RETENTION_SECONDS))
+        await eventually(run, _keyless_tables_are_gone, region)
+        run.counts["keyless table removed"] += 1
+
+
+async def streams_without_a_majority_expire(run, eventually):
+    """No recovery copies a purged table's stream. It stays for its day, as its nodes may return."""
+    if regions := [each for each in run.regions if await _streams_without_majority(run, each)]:
+        await _let_a_day_pass(run)
+    for region in regions:
+        skip_time(region, STREAM_RETENTION_SECONDS)
+        await eventually(run, _such_streams_are_gone, region)
+        run.counts["stream without a majority expired"] += 1
+
+
+async def _streams_without_majority(run, region):
+    """Return their partitions' ids. A survivor may have missed the purge, so it is not asked."""
+    if not (region.has_lost_a_copy and region.size > 1):
+        return []
+    purged = {each.copy.table_id for each in run.kept} - (await region.kept_tables()).keys()
+    replicas = [it for each in region.processes("node") for it in each.replicas if it.state]
+    holders = Counter(each.partition_id for each in replicas)
+    return [
+        each.partition_id
+        for each in replicas
+        if each.state.table.table_id in purged
+        if each.state.table.latest_stream_label and not each.state.is_of_index
+        if 2 * holders[each.partition_id] <= len(each.state.descriptor.voters)
+    ]
+
+
+async def _such_streams_are_gone(run, region):
+    if left := await _streams_without_majority(run, region):
+        raise NotYet(f"a stream without a majority outlasts its day: {left} in {region}")
+
+
+async def _let_a_day_pass(run):
     for copy in run.copies():
         copy.export = None  # An incremental export spans at most a day.
     for node in run.world.nodes.values():
         node.clock.jump(STREAM_RETENTION_SECONDS + 60)
     await asyncio.sleep(STEP_SECONDS)
     run.allow_time()
-    for region in regions:
-        # A step of the clocks alone purges nothing, and one process believes it a day later.
-        skip_time(region, max(region.kept_seconds, STREAM_RETENTION_SECONDS))
-        await eventually(run, _keyless_tables_are_gone, region)
-        run.counts["keyless table removed"] += 1
 
 
 async def _purge_what_waits_for_its_key(run, region):

@@ -82,6 +82,7 @@ async def pass_judgement(scene):
             run.allow_time()  # Each of the judge's own requests has crossed Regions.
     await deleted.streams_outlive_their_tables(scene, _eventually)
     await deleted.lost_keys_do_no_harm(run, _eventually)
+    await deleted.streams_without_a_majority_expire(run, _eventually)
     for region in run.regions:
         if region.differences:
             skip_time(region, 2 * HOUR)

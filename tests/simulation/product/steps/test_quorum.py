@@ -56,3 +56,13 @@ def test_nodes_that_never_joined_the_lost_pool_stay_in_its_successor(monkeypatch
     assert outcome.failure == ""
     assert outcome.counts["recovered table judged"]
     assert [each.region.label for each in spares if not each.is_lost] == ["eu2"] * 3
+
+
+def test_a_purged_tables_stream_without_a_majority_is_gone_after_its_day(monkeypatch):
+    choose = quorum._holders
+    monkeypatch.setattr(quorum, "_holders", lambda scene, pool, _: choose(scene, pool, "table1"))
+    steps = Step("delete_table", 1), Step("lose_two_copies", 2, pause=6)
+    outcome = simulate(Plan(1, (6,), ("NEW_IMAGE",), {"kept_seconds": 0}, steps))
+
+    assert outcome.failure == ""
+    assert outcome.counts["stream without a majority expired"]
