@@ -216,6 +216,7 @@ class Process:
     def lose_disk(self):
         self.crash()
         self.node.disk.erase()
+        self.region.lost_identities += self.command == "node"
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
@@ -238,6 +239,7 @@ class Region:
         self.earlier_owners = set()  # of the pools that had its archive before
         self.restorer = None  # the task that restores it from the archive, until a table serves
         self.has_lost_a_copy = False  # A second loss is more than three copies promise to survive.
+        self.lost_identities = 0  # of nodes that have lost their disks, and joined anew
         self.dead = []  # the nodes that `lose_node` has left as silent members
         self.drains = Counter()  # that were ever asked for, by zone
         self.differences = 0  # that were planted for a scrub to find

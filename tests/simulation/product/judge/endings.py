@@ -93,7 +93,7 @@ async def replicas_are_the_members(run, region):
     zones = {each["zone"] for each in status["nodes"] if each["state"] == "ALIVE"}
     nodes = [each for each in region.processes("node") if each.engine]
     alive = {each.engine.host.node_id for each in nodes}
-    was_large = region.count_ever("node") >= 9
+    was_large = region.count_ever("node") + region.lost_identities >= 9
     for partition_id, replicas in _replicas(region).items():
         holders = {it.engine.host.node_id: it for it, _ in replicas}
         where = f"partition {partition_id} on {list(holders.values())}"

@@ -64,3 +64,11 @@ def test_steps_wait_until_a_restore_has_opened_the_new_pool(monkeypatch):
 
     assert outcome.failure == ""
     assert all(outcome.counts[f"step {each}"] for each in AMID_A_RESTORE)
+
+
+@pytest.mark.long
+def test_a_lost_disks_node_counts_among_the_nine_that_give_the_control_store_five_voters():
+    outcome = simulate(Plan(1, (8,), (), {}, (Step("lose_disk", 1),)))
+
+    assert outcome.failure == ""
+    assert "of partition 0 gets a vote" in str(outcome.journal)
