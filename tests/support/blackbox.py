@@ -15,8 +15,9 @@ import re
 import signal
 import socket
 import subprocess
+import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -162,21 +163,26 @@ def free_port() -> int:
 
     Those that the kernel gives out begin at 32768: between asking and listening, one may be taken.
     """
-    for port in _PORTS:
+    for _ in PORTS:
+        port = _next_port()
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", port))
             return port
     raise AssertionError("no port is free")
 
 
-def _ports() -> Iterator[int]:
-    """Those below the kernel's, beginning elsewhere in each process."""
-    begin = os.getpid() * 97
-    return (PORTS.start + (begin + step) % len(PORTS) for step in range(10 * len(PORTS)))
+def _next_port() -> int:
+    """All test processes count together, since a port may lie unused before its server starts.
+
+    The counter is a file's length, because appending is atomic.
+    """
+    with PORT_COUNTER.open("ab", buffering=0) as counter:
+        counter.write(b".")
+        return PORTS[counter.tell() % len(PORTS)]
 
 
 PORTS = range(20_000, 32_000)
-_PORTS = _ports()
+PORT_COUNTER = Path(tempfile.gettempdir()) / f"stator-test-ports-{os.getuid()}"
 
 
 @dataclass(frozen=True, slots=True)
