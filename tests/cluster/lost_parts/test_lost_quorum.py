@@ -140,7 +140,7 @@ def test_clients_go_on_with_their_address_keys_policies_and_backups(start_zones,
     made = api("CreateBackup", BackupName="first", **MUSIC)["BackupDetails"]
     backup = {"BackupArn": made["BackupArn"]}
     until(lambda: "AVAILABLE" in str(api("DescribeBackup", **backup)), "the backup")
-    lose_two_zones(zones, lambda: api("PutItem", Item=item_of("lost"), **MUSIC))
+    lose_two_zones(zones, lambda: surely(api, "PutItem", Item=item_of("lost"), **MUSIC))
 
     put = lambda number: {"Item": item_of(str(number)), **MUSIC}
     delete = lambda _: {"Key": {"pk": {"S": "before"}}, **MUSIC}
