@@ -91,7 +91,13 @@ def test_one_generation_is_left_in_the_end(story, loss, pods):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("loss, pods", CASES)
+@pytest.mark.parametrize(
+    "loss, pods",
+    [
+        pytest.param(loss, pods, marks=pytest.mark.thorough if pods > 1 else ())
+        for loss, pods in CASES
+    ],
+)
 @pytest.mark.parametrize("story", [recover, cancel])
 def test_the_operator_may_be_killed_at_any_write(story, loss, pods):
     async def killed(pool, number):
