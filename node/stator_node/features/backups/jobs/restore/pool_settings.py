@@ -115,7 +115,7 @@ def _tags_read(history: History, records: ControlRecords) -> set[str]:
 def _fit_tables(
     tables: dict[str, Table], plans: Sequence[TablePlan], history: History, tags_read: set[str]
 ) -> Iterator[str]:
-    narrowed, closed, unexpiring = [], [], []
+    narrowed, closed, unexpiring = [], list[str](), []
     planned = {each.name: each for each in plans}
     for name, table in tables.items():
         known = history.descriptions[name]
