@@ -292,7 +292,9 @@ def fault_of_changes(changes, writes, period, last):
     sure = [it.value for it in writes if period.began < it.began and it.ended < period.ended]
     if len({*filter(None, sure)} - {*states}) > states.count(None):
         return "lacks a write"
-    by_value = {each.value: each for each in writes if each.value and each.expires_at is None}
+    # A recovered table is written before it is adopted, which notes its values again as ancient.
+    by_time = sorted(writes, key=lambda it: it.began)
+    by_value = {each.value: each for each in by_time if each.value and each.expires_at is None}
     shown = [by_value[each] for each in states if each in by_value]
     if len(set(shown)) < len(shown):
         return "has a write twice"

@@ -58,6 +58,13 @@ def test_a_stream_of_any_view_must_have_each_write_once_and_in_order(changes, la
     assert fault_of_changes(changes, [A, B], Period(0), last) == fault
 
 
+def test_a_write_keeps_its_time_when_its_table_is_adopted_with_that_value():
+    writes, since = [A, B, Write("b", HERE, -2, -1)], Period(7)
+
+    assert fault_of_changes([("", "a"), ("a", "b")], writes, since, "b") == ""
+    assert fault_of_changes([("", "b"), ("b", "a")], writes, since, "a") == "is out of order"
+
+
 @pytest.mark.parametrize(
     "position, right, wrong",
     [

@@ -201,9 +201,13 @@ def _count(copy, key):
 async def reuse_a_token(scene):
     """Other requests race for one token. Then the winner is repeated after a table's recreation."""
     run, region = scene.run, scene.region()
-    first, check = await _own_table(run, region)
-    second, _ = await _own_table(run, region)
+    first, check_first = await _own_table(run, region)
+    second, check_second = await _own_table(run, region)
     began, keys = run.now, ("a", "b", "c")
+
+    def check():
+        check_first()
+        check_second()
 
     async def transact(key):
         body = {"TransactItems": [_count(first, key), _count(second, key)]}
