@@ -24,7 +24,7 @@ from stator_core.features.triggers.kinesis import RECORDS_MAX
 from stator_core.features.triggers.trigger import Definition, Settings, Target, Trigger
 from stator_core.json_types import Json
 from stator_core.model.feeds.stream import STAMPS
-from stator_core.model.tables.deleted import KINESIS_DRAIN_SECONDS, feeds_kinesis
+from stator_core.model.tables.deleted import KINESIS_DRAIN_SECONDS
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.records import from_json, to_json
 from stator_core.requests.tables import kinesis_destinations as requests
@@ -45,16 +45,13 @@ DRAIN_SECONDS: Final = KINESIS_DRAIN_SECONDS  # so long Disable waits for the ch
 NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
 RESTORED: Final = "Its table was restored: enable it again"
+UNSENT: Final = "the last changes of %s may not have been sent to %s: its table is deleted"
+UNDRAINED: Final = "the changes of the last %d seconds of %s are not sent to %s: it is disabled"
 ENABLED: Final = ("ENABLING", "ACTIVE", "UPDATING")
 
 
 def as_restored(destination: Destination) -> Destination:
     return replace(destination, status="DISABLED", description=RESTORED)
-
-
-def _log_loss(trigger: Trigger, lag_seconds: float, why: str) -> None:
-    said = "the changes of the last %d seconds of %s are not sent to %s: %s"
-    logger.error(said, lag_seconds, trigger.table_name, trigger.function, why)
 
 
 class Destinations:
@@ -73,7 +70,6 @@ class Destinations:
         self._news = asyncio.Event()
         self._working: dict[str, asyncio.Task[None]] = {}  # by table id, as are the next
         self._waits_for: dict[str, str] = {}
-        self._lags: dict[str, float] = {}  # as last seen while the table had its changes
         for name in (requests.ENABLE, requests.DISABLE, requests.UPDATE):
             role.operations[name] = partial(self._change, name)
         role.operations[requests.DESCRIBE] = self._describe
@@ -102,7 +98,6 @@ class Destinations:
     async def _run_rounds(self) -> None:
         while True:
             for table_id in self._records:
-                self._note_lag(table_id)
                 if table_id not in self._working and self._has_work(table_id):
                     self._working[table_id] = asyncio.create_task(self._work(table_id))
             if not self._records:
@@ -146,19 +141,7 @@ class Destinations:
         status = self._records[table_id]["destinations"][0]["status"]
         if self._table(table_id) is not None:
             return status in ("ENABLING", "UPDATING", "DISABLING")
-        return not (status in ENABLED and self._is_kept(table_id))
-
-    def _is_kept(self, table_id: str) -> bool:
-        kept = (it for it in self._catalog.deleted.values() if it.table_id == table_id)
-        return any(map(feeds_kinesis, kept))
-
-    def _note_lag(self, table_id: str) -> None:
-        """After a purge or an undeletion no leader reports what was left."""
-        status = self._service.statuses.get(self._records[table_id]["destinations"][0]["uuid"])
-        if status is None:
-            self._lags.pop(table_id, None)
-        elif self._table(table_id) is not None or self._is_kept(table_id):
-            self._lags[table_id] = status.progress.lag_seconds
+        return not (status in ENABLED and table_id in self._service.draining_tables())
 
     async def _work(self, table_id: str) -> None:
         """Try once to settle a table's destination. While there is work, `run` tries again."""
@@ -166,9 +149,9 @@ class Destinations:
         try:
             if (table := self._table(table_id)) is None:
                 self._pass_on(table_id, newest)
-                lag, trigger = self._lags.pop(table_id, 0), self._service.triggers.get(newest.uuid)
-                if lag and trigger is not None:
-                    _log_loss(trigger, lag, "its table is deleted")
+                status = self._service.statuses.get(newest.uuid)
+                if status is not None and not status.is_drained:
+                    logger.error(UNSENT, self._records[table_id]["table_name"], newest.stream_arn)
                 await self._delete_trigger(newest)
                 self._records.save({table_id: None})
             elif (settled := await self._settled(table, newest)) is not None:
@@ -242,7 +225,8 @@ class Destinations:
             if status.progress.lag_seconds <= max(0.0, now() - began - 2 * ROUND_SECONDS):
                 return True
             if now() - began >= DRAIN_SECONDS:
-                _log_loss(trigger, status.progress.lag_seconds, "it is disabled")
+                lag = status.progress.lag_seconds
+                logger.error(UNDRAINED, lag, trigger.table_name, trigger.function)
                 return True
             await asyncio.sleep(ROUND_SECONDS / 10)
         return False

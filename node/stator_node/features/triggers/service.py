@@ -31,6 +31,7 @@ from stator_core.features.triggers.trigger import (
     trigger_of,
 )
 from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.deleted import feeds_kinesis
 from stator_core.model.tables.former import former_of_stream
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table, TableTrigger, from_json, to_json
@@ -71,6 +72,8 @@ class Status:
 
     `counts` are those since its creation. `is_settled` means that all leaders follow its last
     change. Unless `is_complete`, some partition has not reported, and the true lag may be greater.
+    `is_drained` means that no partition of a deleted table had anything left for Kinesis when they
+    were last asked. After a purge or an undeletion they cannot say.
     """
 
     progress: Progress = field(default_factory=Progress)
@@ -78,6 +81,7 @@ class Status:
     is_settled: bool = False
     is_complete: bool = False
     incomplete_since: float | None = None  # monotonic
+    is_drained: bool = False
 
 
 class TriggerService:
@@ -184,6 +188,10 @@ class TriggerService:
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return next(deleted, None)
 
+    def draining_tables(self) -> set[str]:
+        """Return the ids of the deleted tables that still send to Kinesis."""
+        return {it.table_id for it in self._catalog.deleted.values() if feeds_kinesis(it)}
+
     async def run(self) -> None:
         try:
             await periodic.restarting(self._run_rounds)
@@ -258,6 +266,7 @@ class TriggerService:
         self.statuses.setdefault(trigger.uuid, Status())
 
     def _remove(self, *uuids: str) -> None:
+        self.store_counts()  # It logs the last losses.
         self._records.save(dict.fromkeys(uuids))
         for uuid in uuids:
             del self.triggers[uuid], self.statuses[uuid]
@@ -289,7 +298,9 @@ class TriggerService:
             replace(each, is_enabled=False) if each.uuid in held else each
             for each in map(self.definition, triggers)
         ]
+        draining = self.draining_tables()
         reports, is_whole = await self._leaders.tell(definitions)
+        draining &= self.draining_tables()
         if is_whole:
             self._told = changes
         for trigger in triggers:
@@ -301,6 +312,8 @@ class TriggerService:
                 told = replace(told, problem=held[trigger.uuid])
             status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
             status.counts.update(told.counts)
+            if trigger.table_id in draining:
+                status.is_drained = status.is_complete and not told.lag_seconds
             if is_whole and changes == self._changes and not status.is_settled:
                 table = self.table_of(trigger)
                 status.is_settled = table is None or self._leaders.have(table)
@@ -335,7 +348,6 @@ class TriggerService:
             table = self.last_table_of(first)
             is_lost = bool(table and table.deletion and table.deletion.is_partly_lost)
             if is_sent or has_expired or is_lost or self._is_withheld(first):
-                self.store_counts()  # It logs the last losses.
                 self._remove(first.uuid)
 
     def _with_silent_partitions(self, trigger: Trigger, status: Status, told: Progress) -> Progress:

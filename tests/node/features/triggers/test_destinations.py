@@ -19,6 +19,7 @@ from support.one_node import item
 from support.triggers.kinesis_destination import ARN, story_of
 
 PRECISION = "ApproximateCreationDateTimePrecision"
+UNSENT = f"the last changes of Music may not have been sent to {ARN}: its table is deleted"
 
 
 @story_of
@@ -234,8 +235,46 @@ def test_what_a_deleted_table_never_sends_is_logged_once(end, is_away, is_cluste
     story_of(story, is_cluster=is_cluster)()
 
     errors = [it.getMessage() for it in caplog.records if it.levelname == "ERROR"]
-    lost = f"of Music are not sent to {ARN}: its table is deleted"
-    assert [each.partition(" seconds ")[2] for each in errors] == [lost] * is_away
+    assert errors == [UNSENT] * is_away
+
+
+@pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_purge_before_any_report_of_the_backlog_is_logged(restarts, is_cluster, caplog):
+    async def story(music):
+        music.role.life.kept_seconds = lambda _: 3600
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1)
+        await music.call("DeleteTable", TableName="Music")
+        await music.until(music.role.catalog.kept)
+        if restarts:
+            await music.restart()
+        (kept,) = music.role.catalog.kept()
+        music.role.life.purge(kept, PurgeRequested(kept.table_id))
+        await music.until(lambda: not (music.stored or music.service.triggers))
+
+    story_of(story, is_cluster=is_cluster)()
+
+    assert UNSENT in caplog.messages
+
+
+@pytest.mark.parametrize("end", ["deletion", "disable"])
+def test_a_skipped_last_change_is_logged_before_its_count_goes(end, caplog):
+    async def story(music):
+        music.role.life.kept_seconds = lambda _: 0
+        await music.enable()
+        huge = item("b", n=9) | {"text": {"S": "\x01" * 200_000}}
+        await music.call("PutItem", TableName="Music", Item=huge)
+        if end == "deletion":
+            await music.call("DeleteTable", TableName="Music")
+        else:
+            music.ask("Disable")
+        await music.until(lambda: not music.service.triggers)
+
+    story_of(story)()
+
+    assert sum("1 records were skipped" in each for each in caplog.messages) == 1
 
 
 @story_of
