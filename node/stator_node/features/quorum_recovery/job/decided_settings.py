@@ -15,6 +15,7 @@ from __future__ import annotations
 from base64 import b64decode, b64encode
 from typing import Any, Final, NamedTuple
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.json_types import Json
 from stator_core.model.tables.table import Table, from_json, to_json
@@ -22,6 +23,7 @@ from stator_node.features.backups.archive.writing.pool_records import ControlRec
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.quorum_recovery.job.facts import RecoveryJob
 from stator_node.roles.archived_records import ByName
+from stator_node.scheduler import running_scheduler
 
 SYSTEM_PART: Final = str(SYSTEM_IDENTIFIER)
 KEY_LOST: Final = "Not restored: {}, whose pool key is declared lost."
@@ -41,11 +43,12 @@ class DecidedSettings:
         self._job = job
         self._own = own
 
-    def save(self, decision: Decision) -> None:
+    async def save(self, decision: Decision) -> None:
         """Each record is a part of its own, because a large account fits into no single write."""
         count = 0
         for kind, its in decision.records.items():
             for name, record in its.items():
+                await running_scheduler().give_way(WorkClass.JOBS)
                 sealed = b64encode(self._own.sealed(kind, {name: record})).decode()
                 self._jobs.save_part(self._job, f"record-{count}", {"kind": kind, "record": sealed})
                 count += 1
@@ -53,13 +56,14 @@ class DecidedSettings:
             self._jobs.save_part(self._job, f"table-{table_id}", to_json(table))
         self._write({"records": count, "tables": [*decision.narrowed], "notes": decision.notes})
 
-    def load(self) -> Decision | None:
+    async def load(self) -> Decision | None:
         """Return None if nothing is decided. Raises PoolKeyRefused."""
         if (decided := self._part(SYSTEM_PART).get("decided")) is None:
             return None
         records: dict[str, dict[str, Any]] = {}
         lost = set[str]()
         for number in range(decided["records"]):
+            await running_scheduler().give_way(WorkClass.JOBS)
             part = self._part(f"record-{number}")
             if (opened := self._own.opened(part["kind"], b64decode(part["record"]))) is None:
                 lost.add(part["kind"])

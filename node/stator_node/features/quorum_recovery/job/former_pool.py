@@ -102,15 +102,16 @@ async def decide(
     stamp = min(source.logged_until for source in _sources_in(surveys))
     record = PoolRecord(ArchiveRecord(store).owner, stamp, tuple(tables.values()), parts)
     descriptions = dict.fromkeys(tables, Descriptions(None, ()))
-    history = History(record, [], descriptions, [], is_whole=True)
-    settings = pool_settings.settings_of(history, (), own)
-    if pools is not None and record.owner:
-        try:
+    history = survived = History(record, [], descriptions, [], is_whole=True)
+    try:
+        if pools is not None and record.owner:
             async with asyncio.timeout(ARCHIVE_SECONDS):
                 history = await pools.history(StoredPool(record, [], []), ())
-            settings = pool_settings.settings_of(history, (), own)
-        except (StoreFailed, NotRestorable, PoolKeyRefused, TimeoutError) as error:
-            settings.warnings.append(UNREAD.format(str(error) or "it does not answer"))
+        # On the loop, a large account would cost a slow supervisor its lease.
+        settings = await asyncio.to_thread(pool_settings.settings_of, history, (), own)
+    except (StoreFailed, NotRestorable, PoolKeyRefused, TimeoutError) as error:
+        settings = await asyncio.to_thread(pool_settings.settings_of, survived, (), own)
+        settings.warnings.append(UNREAD.format(str(error) or "it does not answer"))
     narrowed = {it.table_id: it for it in settings.record.tables if it != tables[it.name]}
     return Decision(settings.opened, narrowed, settings.warnings)
 

@@ -127,11 +127,11 @@ class Recovering:
         surveys = await planning.sealed_surveys(reach, confirmed)
         store = await former_pool.read_store(reach, surveys, self._role, accepts_damage=accepts)
         stored = DecidedSettings(self._jobs, job, former_pool.own_records(self._role))
-        if (decision := stored.load()) is None:
+        if (decision := await stored.load()) is None:
             serving = (copy["identifier"] for copy in job.facts["copies"] or () if copy["serves"])
             planned = [planned_part(self._jobs, job, identifier)[0] for identifier in serving]
             decision = await former_pool.decide(self._role, store, surveys, planned, self._pools)
-            stored.save(decision)
+            await stored.save(decision)
         return FormerRecords(self._role, store, decision)
 
     async def _fill(self, job: RecoveryJob, *, serves: bool) -> str | None:

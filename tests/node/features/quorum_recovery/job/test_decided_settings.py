@@ -1,5 +1,6 @@
 """What a pool's recovery has decided is stored whole, and its secrets are sealed."""
 
+import asyncio
 from base64 import b64decode
 
 import pytest
@@ -15,6 +16,7 @@ from stator_node.features.quorum_recovery.job.decided_settings import (
 )
 from stator_node.memory import MemoryItemStore
 from stator_node.roles.archived_records import ArchivedRecords
+from support.virtual_time import run
 
 JOB = Job("recovery", "plan", {}, 0.0)
 KINDS = {
@@ -41,11 +43,11 @@ def with_key(jobs, path, text):
 
 def test_it_is_read_as_it_was_saved_and_no_secret_is_in_the_clear(jobs, tmp_path):
     stored = with_key(jobs, tmp_path / "key", "11" * 32)
-    assert stored.load() is None
+    assert run(stored.load()) is None
 
-    stored.save(DECISION)
+    run(stored.save(DECISION))
 
-    assert stored.load() == DECISION
+    assert run(stored.load()) == DECISION
     assert b"sesame" not in b64decode(jobs.part(JOB, "record-0")["record"])
     assert jobs.part(JOB, SYSTEM_PART) == {
         "sources": [],
@@ -54,9 +56,25 @@ def test_it_is_read_as_it_was_saved_and_no_secret_is_in_the_clear(jobs, tmp_path
 
 
 def test_records_whose_key_is_declared_lost_are_left_out_with_a_note(jobs, tmp_path):
-    with_key(jobs, tmp_path / "key", "11" * 32).save(DECISION)
+    run(with_key(jobs, tmp_path / "key", "11" * 32).save(DECISION))
     fingerprint = b64decode(jobs.part(JOB, "record-0")["record"])[1:9].hex()
 
-    loaded = with_key(jobs, tmp_path / "key", f"{'22' * 32}\nlost {fingerprint}").load()
+    loaded = run(with_key(jobs, tmp_path / "key", f"{'22' * 32}\nlost {fingerprint}").load())
 
     assert loaded == Decision(ALARMS, {}, ["a note", KEY_LOST.format("account")])
+
+
+def test_a_large_account_leaves_the_loop_time_to_renew_the_lease(jobs, tmp_path):
+    stored = with_key(jobs, tmp_path / "key", "11" * 32)
+    large = Decision({"account": {f"user{n}": {} for n in range(2000)}}, {}, [])
+
+    async def turns_during(work):
+        task, turns = asyncio.create_task(work), 0
+        while not task.done():
+            await asyncio.sleep(0)
+            turns += 1
+        await task
+        return turns
+
+    assert run(turns_during(stored.save(large))) > 10
+    assert run(turns_during(stored.load())) > 10
