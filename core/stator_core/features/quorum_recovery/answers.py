@@ -61,7 +61,7 @@ def obstacles(planned: Plan) -> Iterator[str]:
     elif planned.scope is Scope.NONE and (missed := list(_missed_cancellations(planned))):
         yield from missed
     elif planned.scope is Scope.NONE:
-        yield "Every partition can still reach a majority of its replicas, so none needs recovery."
+        yield "Each partition of a table can still reach a majority, so none needs recovery."
         if rewound := [survey.node_id for survey in planned.surveys if survey.is_rewound]:
             yield f"The volumes of {some(rewound)} were put back from copies: give them empty ones."
     else:
