@@ -87,6 +87,10 @@ def test_a_restore_that_had_ended_does_not_delete_its_table(pool, tmp_path):
     wait_until_active(client, "Copy")
     surely(client.put_item, TableName="Copy", Item={"pk": {"S": "later"}})
     surely(client.update_table, TableName="Copy", DeletionProtectionEnabled=True)
+    # Only the control store may have that yet. The next change ends once the partitions have both.
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    surely(client.update_table, TableName="Copy", StreamSpecification=stream)
+    wait_until_active(client, "Copy")
     surely(client.delete_backup, **backup)
     wait_for(
         lambda: not any(files for *_, files in os.walk(tmp_path / "archive/data")) or None,
