@@ -188,9 +188,9 @@ class TriggerService:
         deleted = (it for it in self._catalog.deleted.values() if it.table_id == trigger.table_id)
         return next(deleted, None)
 
-    def draining_tables(self) -> set[str]:
-        """Return the ids of the deleted tables that still send to Kinesis."""
-        return {it.table_id for it in self._catalog.deleted.values() if feeds_kinesis(it)}
+    def draining_tables(self) -> dict[str, Table]:
+        """Return the deleted tables that still send to Kinesis, by their ids."""
+        return {it.table_id: it for it in self._catalog.deleted.values() if feeds_kinesis(it)}
 
     async def run(self) -> None:
         try:
@@ -298,9 +298,9 @@ class TriggerService:
             replace(each, is_enabled=False) if each.uuid in held else each
             for each in map(self.definition, triggers)
         ]
-        draining = self.draining_tables()
+        were_draining = self.draining_tables()
         reports, is_whole = await self._leaders.tell(definitions)
-        draining &= self.draining_tables()
+        draining = self.draining_tables()
         if is_whole:
             self._told = changes
         for trigger in triggers:
@@ -312,8 +312,8 @@ class TriggerService:
                 told = replace(told, problem=held[trigger.uuid])
             status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
             status.counts.update(told.counts)
-            if trigger.table_id in draining:
-                status.is_drained = status.is_complete and not told.lag_seconds
+            if trigger.table_id in were_draining and (deleted := draining.get(trigger.table_id)):
+                status.is_drained = self._leaders.have_reported(deleted) and not told.lag_seconds
             if is_whole and changes == self._changes and not status.is_settled:
                 table = self.table_of(trigger)
                 status.is_settled = table is None or self._leaders.have(table)

@@ -259,6 +259,46 @@ def test_a_purge_before_any_report_of_the_backlog_is_logged(restarts, is_cluster
     assert UNSENT in caplog.messages
 
 
+def test_a_backlog_from_the_future_is_not_taken_as_sent(caplog):
+    async def story(music):
+        music.role.life.kept_seconds = lambda _: 0
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        music.process.clock.ahead -= 60
+        await music.call("DeleteTable", TableName="Music")
+        await asyncio.sleep(5)
+        music.process.clock.ahead += 10
+        await music.until(lambda: not (music.stored or music.service.triggers))
+
+    story_of(story)()
+
+    assert UNSENT in caplog.messages
+
+
+@pytest.mark.long
+def test_a_partition_that_is_silent_for_over_a_day_is_not_taken_as_drained(caplog, monkeypatch):
+    async def story(music):
+        music.role.life.kept_seconds = lambda _: 7 * 86_400
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        await music.call("DeleteTable", TableName="Music")
+        await asyncio.sleep(5)
+        music.process.lose_tables()
+        await asyncio.sleep(30)
+        now = music.role.clock.now
+        monkeypatch.setattr(music.role.clock, "now", lambda: now() + 26 * 3600)
+        await asyncio.sleep(30)
+        (kept,) = music.role.catalog.kept()
+        music.role.life.purge(kept, PurgeRequested(kept.table_id))
+        await music.until(lambda: not (music.stored or music.service.triggers))
+
+    story_of(story, is_cluster=True)()
+
+    assert UNSENT in caplog.messages
+
+
 @pytest.mark.parametrize("end", ["deletion", "disable"])
 def test_a_skipped_last_change_is_logged_before_its_count_goes(end, caplog):
     async def story(music):

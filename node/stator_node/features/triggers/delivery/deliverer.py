@@ -54,6 +54,7 @@ from stator_node.pending import doubling_pauses, rest, wait_until_set
 
 logger = logging.getLogger(__name__)
 
+LAG_SECONDS_MIN = 0.001  # of a backlog, whatever the clock says, because 0 proves that all is sent
 GATHER_SECONDS = 0.005  # from the start of a call to that of the next, unless its batch is full
 INDEX_GATHER_SECONDS = 0.1  # A search index syncs for each request, and shows changes each second.
 EXPIRY_MILLISECONDS = 60_000  # so much expires at once
@@ -105,11 +106,12 @@ class Deliverer(Consumer):
 
         So its open window counts, and later changes of the table do not.
         """
-        lag, end = 0.0, self._group.end()
+        lag, end = LAG_SECONDS_MIN, self._group.end()
         after = self._sent if end == STAMPS else self.position.delivered
         with suppress(StorageFailed):  # The next step reports the failure.
-            if 0 < (oldest := self.reader.first_stamp(after)) < end:
-                lag = max(0.0, self._context.clock.now() - milliseconds_of(oldest) / 1000)
+            oldest = self.reader.first_stamp(after)
+            age = self._context.clock.now() - milliseconds_of(oldest) / 1000
+            lag = max(lag, age) if 0 < oldest < end else 0.0
         return Progress(
             lag,
             self.problem,
