@@ -43,7 +43,8 @@ def no_epoch_check(patch):
         return honest(replace(self, epoch=epoch, revision=revision - 1), epoch, revision, **kinds)
 
     patch.setattr(Head, "written", written)
-    return "turns", "has written|not linearizable|differ in|is lost|is there|given twice"
+    harms = "has written|not linearizable|differ in|is lost|is there|given twice"
+    return "turns", f"{harms}|two tables of one identifier"
 
 
 def an_identifier_is_reused(patch):

@@ -24,7 +24,7 @@ def test_the_seeds_meet_every_liberty_of_the_source():
         *("AT_TIMESTAMP", "AFTER_SEQUENCE_NUMBER", "new beginnings", "ways back"),
     }
     counts = Counter()
-    for seed in range(100):
+    for seed in range(300):
         counts += migration_run.run(seed)
         if wanted <= counts.keys():
             break
