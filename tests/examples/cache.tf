@@ -25,7 +25,6 @@ resource "aws_dax_cluster" "shop" {
   replication_factor   = 3
   parameter_group_name = aws_dax_parameter_group.fast.name
   subnet_group_name    = aws_dax_subnet_group.near.name
-  security_group_ids   = ["sg-1"]
   tags                 = { team = "shop" }
 
   server_side_encryption {
