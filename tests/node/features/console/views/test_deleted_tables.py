@@ -81,7 +81,7 @@ def test_a_person_deletes_a_table_and_undeletes_it_under_another_name(keeping, o
     tab.shows("you can undelete it")
     tab.fill("Type Music", "Music")
     tab.click("Delete table")
-    tab.shows("Undelete it")
+    tab.shows("The table Music was deleted")
     tab.judge("deletion-notice")
     tab.click("Undelete it")
     tab.shows("It comes back")
