@@ -301,6 +301,7 @@ def replace_while_one_operator_is_late(regions, network, ledger):
     list_regions(regions, regions, {lost: {"givenUp": True, "givenUpTableId": lost_id}})
     prompt.until("Active")
     lost.until("GivenUp")
+    time.sleep(2)  # Kubernetes dates a deletion in whole seconds, and an earlier one is refused.
 
     with ledger.written([prompt, late]):
         lost.delete_all("tables")
