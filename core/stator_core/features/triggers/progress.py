@@ -31,7 +31,8 @@ class Progress:
     for. `called_at` and `failed_at` are the times of the last call and the last failure, or 0.
     Only `last_error` has the target's own words, which may quote an item. `counts` are those
     since the last report. `has_more` stays true until the trigger's last shard has ended, and all
-    of it is sent.
+    of it is sent. `first_unsent` and `last_unsent` are the timestamps of the changes that wait, or
+    0. Only they prove that a change has left, because a clock that is behind hides a lag.
     """
 
     lag_seconds: float = 0.0
@@ -43,6 +44,8 @@ class Progress:
     needs_dead_letters: bool = False
     counts: dict[str, int] = field(default_factory=dict)
     has_more: bool = False
+    first_unsent: int = 0
+    last_unsent: int = 0
 
 
 def together(reports: Iterable[Progress]) -> Progress:
@@ -61,4 +64,6 @@ def together(reports: Iterable[Progress]) -> Progress:
         any(each.needs_dead_letters for each in its),
         dict(counts),
         any(each.has_more for each in its),
+        min((each.first_unsent for each in its if each.first_unsent), default=0),
+        max(each.last_unsent for each in its),
     )

@@ -220,12 +220,13 @@ class Destinations:
         """
         now, status = asyncio.get_running_loop().time, self._service.statuses[trigger.uuid]
         began = now()
-        await self._service.save(trigger)  # Then its lag is of now, and later two rounds old.
+        await self._service.save(trigger)  # Then its progress is of now.
+        last = status.progress.last_unsent
         while status.is_complete:
-            if status.progress.lag_seconds <= max(0.0, now() - began - 2 * ROUND_SECONDS):
+            if not 0 < status.progress.first_unsent <= last:
                 return True
             if now() - began >= DRAIN_SECONDS:
-                lag = status.progress.lag_seconds
+                lag = max(status.progress.lag_seconds, DRAIN_SECONDS)
                 logger.error(UNDRAINED, lag, trigger.table_name, trigger.function)
                 return True
             await asyncio.sleep(ROUND_SECONDS / 10)

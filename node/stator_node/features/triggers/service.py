@@ -313,7 +313,7 @@ class TriggerService:
             status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
             status.counts.update(told.counts)
             if trigger.table_id in were_draining and (deleted := draining.get(trigger.table_id)):
-                status.is_drained = self._leaders.have_reported(deleted) and not told.lag_seconds
+                status.is_drained = self._leaders.have_reported(deleted) and not told.first_unsent
             if is_whole and changes == self._changes and not status.is_settled:
                 table = self.table_of(trigger)
                 status.is_settled = table is None or self._leaders.have(table)

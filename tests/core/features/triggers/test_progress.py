@@ -19,5 +19,11 @@ def test_it_has_the_worst_lag_the_oldest_problem_the_last_error_and_the_sums():
         )
 
 
+def test_the_changes_that_wait_span_those_of_all_who_have_some():
+    reports = Progress(first_unsent=3, last_unsent=5), Progress(first_unsent=4, last_unsent=9)
+
+    assert together([Progress(), *reports]) == Progress(first_unsent=3, last_unsent=9)
+
+
 def test_without_reports_nothing_is_wrong():
     assert together([]) == Progress()

@@ -60,6 +60,28 @@ async def test_disable_ends_though_kinesis_is_away(music):
     assert await music.is_("DISABLED", destinations.DRAIN_SECONDS + 1) is None
 
 
+@pytest.mark.parametrize("is_back", [True, False])
+@pytest.mark.parametrize("seconds_behind", [0, 4, 60])
+def test_disable_sends_the_backlog_or_logs_it_whatever_the_clock_says(
+    seconds_behind, is_back, caplog
+):
+    async def story(music):
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        music.process.clock.ahead -= seconds_behind
+        music.ask("Disable")
+        await asyncio.sleep(5)
+        music.function.is_away = not is_back
+        await music.is_("DISABLED", destinations.DRAIN_SECONDS)
+        assert len(music.function.taken) == (2 if is_back else 0)
+
+    story_of(story)()
+
+    said = f"the changes of the last 10 seconds of Music are not sent to {ARN}: it is disabled"
+    assert caplog.messages.count(said) == (not is_back)
+
+
 @story_of
 async def test_update_changes_the_precision_and_nothing_else_is_taken_meanwhile(music):
     def update(precision, arn=ARN):

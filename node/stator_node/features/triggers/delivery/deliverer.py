@@ -13,7 +13,6 @@ import asyncio
 import logging
 import math
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Self
@@ -54,7 +53,6 @@ from stator_node.pending import doubling_pauses, rest, wait_until_set
 
 logger = logging.getLogger(__name__)
 
-LAG_SECONDS_MIN = 0.001  # of a backlog, whatever the clock says, because 0 proves that all is sent
 GATHER_SECONDS = 0.005  # from the start of a call to that of the next, unless its batch is full
 INDEX_GATHER_SECONDS = 0.1  # A search index syncs for each request, and shows changes each second.
 EXPIRY_MILLISECONDS = 60_000  # so much expires at once
@@ -106,18 +104,24 @@ class Deliverer(Consumer):
 
         So its open window counts, and later changes of the table do not.
         """
-        lag, end = LAG_SECONDS_MIN, self._group.end()
+        lag, end = 0.0, self._group.end()
         after = self._sent if end == STAMPS else self.position.delivered
-        with suppress(StorageFailed):  # The next step reports the failure.
-            oldest = self.reader.first_stamp(after)
-            age = self._context.clock.now() - milliseconds_of(oldest) / 1000
-            lag = max(lag, age) if 0 < oldest < end else 0.0
+        try:
+            if 0 < (first := self.reader.first_stamp(after)) < end:
+                last = self.reader.last_stamp(after, end - 1)
+                lag = max(0.0, self._context.clock.now() - milliseconds_of(first) / 1000)
+            else:
+                first = last = 0
+        except StorageFailed:  # Anything may wait. The next step reports the failure.
+            first, last = after + 1, STAMPS - 1
         return Progress(
             lag,
             self.problem,
             sends_items=self.position.fill_at is not None,
             needs_dead_letters=self.problem == FOR_DEAD_LETTERS,
             has_more=self.position.delivered < end or self.position.fill_at is not None,
+            first_unsent=first,
+            last_unsent=last,
         )
 
     def interrupt(self) -> None:
