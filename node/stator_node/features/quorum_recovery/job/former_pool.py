@@ -107,10 +107,9 @@ async def decide(
         if pools is not None and record.owner:
             async with asyncio.timeout(ARCHIVE_SECONDS):
                 history = await pools.history(StoredPool(record, [], []), ())
-        # On the loop, a large account would cost a slow supervisor its lease.
-        settings = await asyncio.to_thread(pool_settings.settings_of, history, (), own)
+        settings = await pool_settings.settings_of(history, (), own)
     except (StoreFailed, NotRestorable, PoolKeyRefused, TimeoutError) as error:
-        settings = await asyncio.to_thread(pool_settings.settings_of, survived, (), own)
+        settings = await pool_settings.settings_of(survived, (), own)
         settings.warnings.append(UNREAD.format(str(error) or "it does not answer"))
     narrowed = {it.table_id: it for it in settings.record.tables if it != tables[it.name]}
     return Decision(settings.opened, narrowed, settings.warnings)

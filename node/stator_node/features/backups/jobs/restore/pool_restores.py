@@ -44,7 +44,7 @@ from stator_node.features.backups.jobs.jobs import FOR_TURN
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore import audit_tables, pool_settings, restores
 from stator_node.features.backups.jobs.restore.pool_settings import Settings, settings_of
-from stator_node.features.backups.jobs.restore.pool_sources import History, PoolSources
+from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
 from stator_node.features.backups.jobs.restore.restore_gate import RestoreGate
 from stator_node.features.backups.jobs.restore.sources import Source
 from stator_node.features.backups.jobs.stator_operations import token_of
@@ -85,9 +85,13 @@ class PoolRestores:
             self._check_empty()
             asked = _asked(request)
             plan, history = await self._lookups.result(self._sources.plan, request.owner, asked)
+            try:
+                settings = await settings_of(history, plan.tables, self._records)
+            except PoolKeyRefused as error:
+                raise ValidationException(f"The archive cannot be read: {error}.") from None
             # A repeat of this request may have come while the store was read.
             if (job := self._begun(request, token)) is None:
-                facts = self._checked(plan, history, asked, token)
+                facts = self._checked(plan, settings, asked, token)
                 restore_all.check_empty_tables(request, _tables(facts))
                 if request.is_dry_run:
                     return {"Restore": _planned(plan.owner, facts) | {"Status": "FEASIBLE"}}
@@ -161,15 +165,12 @@ class PoolRestores:
             )
 
     def _checked(
-        self, plan: PoolPlan, history: History, asked: int | None, token: str
+        self, plan: PoolPlan, settings: Settings, asked: int | None, token: str
     ) -> PoolRestoreFacts:
         """Check that a plan fits this pool, and return its job's facts. Raises DynamoDBError."""
         self._check_empty()  # The store was read meanwhile.
-        self._check_tables(history.record)
-        try:
-            record, opened, warnings = settings_of(history, plan.tables, self._records)
-        except PoolKeyRefused as error:
-            raise ValidationException(f"The archive cannot be read: {error}.") from None
+        record, opened, warnings = settings
+        self._check_tables(record)
         if why := self._obstacle(opened):
             raise ValidationException(why)
         counts: Counter[str] = Counter()
@@ -270,7 +271,7 @@ class PoolRestores:
         facts = job.facts
         stored = await self._sources.read(job.name, facts["record"], facts["asked"])
         history = await self._sources.history(stored, _tables(facts))
-        self._settings = settings = settings_of(history, _tables(facts), self._records)
+        self._settings = settings = await settings_of(history, _tables(facts), self._records)
         sources = {each.name: self._completed(each, settings) for each in settings.record.tables}
         for plan in _tables(facts):
             child = self._jobs.get(RESTORE, _child_name(job, plan))

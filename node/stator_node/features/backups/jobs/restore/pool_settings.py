@@ -7,6 +7,7 @@ placement mean nothing in another pool.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -34,8 +35,15 @@ class Settings(NamedTuple):
     warnings: list[str]
 
 
-def settings_of(history: History, plans: Sequence[TablePlan], records: ControlRecords) -> Settings:
+async def settings_of(
+    history: History, plans: Sequence[TablePlan], records: ControlRecords
+) -> Settings:
     """Raises PoolKeyRefused."""
+    # On the loop, a large account would cost a slow supervisor its lease.
+    return await asyncio.to_thread(_settings_of, history, plans, records)
+
+
+def _settings_of(history: History, plans: Sequence[TablePlan], records: ControlRecords) -> Settings:
     record, warnings = history.record, list(history.warnings)
     opened: dict[str, ByName] = {}
     latest: dict[str, list[ByName]] = {}

@@ -9,11 +9,12 @@ import pytest
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.management.record import Home
 from stator_node.features.backups.archive.writing import archiver
+from stator_node.features.backups.jobs.restore import pool_settings
 from support.access.access_policies import allow, deny, document
 from support.backups.archived_pool import ArchivedPool
 from support.backups.memory_store import at_once
 from support.one_node import ACCOUNT, item
-from support.virtual_hosts import in_virtual_time
+from support.virtual_hosts import in_virtual_time, run
 
 DENIAL = deny("dynamodb:Scan", Principal="*")
 EXPIRING = {"Enabled": True, "AttributeName": "until"}
@@ -59,6 +60,24 @@ async def restored(old, **members):
     shown = await pool.restore_all(**members)
     assert shown["Status"] == "COMPLETED"
     return pool, " ".join(shown["Warnings"])
+
+
+def test_the_settings_are_opened_in_a_thread_for_the_request_and_for_its_job(monkeypatch):
+    tasks, revoke = [], pool_settings._revoke
+
+    def noted(*arguments):
+        tasks.append(asyncio.current_task())  # Work of a virtual thread has no task.
+        return revoke(*arguments)
+
+    async def story():
+        old = await ArchivedPool().make("Pay")
+        await asyncio.sleep(20)
+        await restored(old)
+
+    monkeypatch.setattr(pool_settings, "_revoke", noted)
+    run(story())
+
+    assert tasks == [None, None]
 
 
 @in_virtual_time
