@@ -7,11 +7,13 @@ Used by the tests in this folder that have a pool of real pods. The load is that
 from __future__ import annotations
 
 import base64
+import multiprocessing
 import random
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
+from multiprocessing.synchronize import Barrier
 from pathlib import Path
 from typing import Any
 
@@ -63,6 +65,32 @@ class Gateway:
         endpoints = self.endpoints()
         with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
             yield load
+
+    @contextmanager
+    def serving_another_process(self, folder: Path, seed: int) -> Iterator[None]:
+        """The same load, with writes before and after the block, from a process of its own.
+
+        It is for a second cluster, because gRPC's threads stay in the network where they began.
+        """
+        spawning = multiprocessing.get_context("spawn")
+        meeting = spawning.Barrier(2, timeout=300)
+        process = spawning.Process(target=self._load_between, args=(meeting, folder, seed))
+        process.start()
+        try:
+            meeting.wait()
+            yield
+            meeting.wait()
+            process.join()
+            assert process.exitcode == 0, "the load has failed, and its process has printed why"
+        finally:
+            process.kill()
+
+    def _load_between(self, meeting: Barrier, folder: Path, seed: int) -> None:
+        with self.under_load(folder, seed) as load:
+            load.wait_for_success(60, MORE)
+            meeting.wait()
+            meeting.wait()
+            load.wait_for_success(60, MORE)
 
     def endpoints(self) -> list[ApiClient]:
         return [

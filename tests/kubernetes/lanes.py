@@ -3,9 +3,6 @@
 A lane is a worker of pytest-xdist with a cluster of its own, and runs each file's tests in
 order. `--durations` shows which lane has room for a new file. A cluster takes processor time even
 at rest, so only `life` and `chart` have one: a new test of pods belongs in those.
-
-gRPC's threads stay in the network of the cluster that a process first asks by gRPC. So the test of
-IPv6, which makes a cluster of its own, is in neither.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ import pytest
 
 from cache_under_load import a_cache_node_is_killed, ask_for_a_cache
 from example_trigger import apply_the_example, orders_call_the_handler
-from gateways import MORE, TABLE, create_table
+from gateways import TABLE, create_table
 from installation import POOL
 from pools import LIFE_SECONDS, Pool
 from resource_changes import an_object
@@ -54,13 +54,11 @@ def test_pods_and_services_have_only_ipv6_addresses_and_serve_metrics_there(pool
 
 
 def test_http_and_grpc_are_served_while_both_leaders_get_new_addresses(pool, tmp_path):
-    with pool.gateway() as gateway, gateway.under_load(tmp_path, seed=1) as load:
-        load.wait_for_success(60, MORE)
+    with pool.gateway() as gateway, gateway.serving_another_process(tmp_path, seed=1):
         leader = pool.leader(TABLE)
         pool.kubectl("delete", "pod", leader, pool.supervisor(), pool.own)
         pool.wait_until_ready(leader)
         pool.wait_until_well()
-        load.wait_for_success(60, MORE)
 
 
 def test_a_backup_reaches_the_archive(pool):
