@@ -141,7 +141,11 @@ class Destinations:
         status = self._records[table_id]["destinations"][0]["status"]
         if self._table(table_id) is not None:
             return status in ("ENABLING", "UPDATING", "DISABLING")
-        return not (status in ENABLED and table_id in self._service.draining_tables())
+        return not (status in ENABLED and self._has_partitions(table_id))
+
+    def _has_partitions(self, table_id: str) -> bool:
+        """Return whether a table, deleted or not, can still send and say what it has left."""
+        return self._table(table_id) is not None or table_id in self._service.draining_tables()
 
     async def _work(self, table_id: str) -> None:
         """Try once to settle a table's destination. While there is work, `run` tries again."""
@@ -216,13 +220,14 @@ class Destinations:
     async def _drain(self, trigger: Trigger) -> bool:
         """Wait until the changes so far are sent. Those left after a time limit are logged as lost.
 
-        Returns False if a partition has not reported, so that nobody knows what is left.
+        Returns False if nobody knows what is left: a partition has not reported, or the table was
+        purged or undeleted meanwhile.
         """
         now, status = asyncio.get_running_loop().time, self._service.statuses[trigger.uuid]
         began = now()
         await self._service.save(trigger)  # Then its progress is of now.
         last = status.progress.last_unsent
-        while status.is_complete:
+        while status.is_complete and self._has_partitions(trigger.table_id):
             if not 0 < status.progress.first_unsent <= last:
                 return True
             if now() - began >= DRAIN_SECONDS:

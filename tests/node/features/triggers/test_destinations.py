@@ -12,6 +12,7 @@ from stator_core.model.evidence.purges import PurgeRequested
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.deleted import table_undeleted
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.feeds.portions import FeedReader
 from stator_node.features.triggers import destinations
 from stator_node.features.triggers.targets.posts import Answer
 from stator_node.interfaces import StorageFailed
@@ -80,6 +81,25 @@ def test_disable_sends_the_backlog_or_logs_it_whatever_the_clock_says(
 
     said = f"the changes of the last 10 seconds of Music are not sent to {ARN}: it is disabled"
     assert caplog.messages.count(said) == (not is_back)
+
+
+def test_a_damaged_last_change_hides_neither_the_lag_nor_the_loss(monkeypatch, caplog):
+    def damaged(*_):
+        raise StorageFailed("a bad block")
+
+    async def story(music):
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        monkeypatch.setattr(FeedReader, "last_stamp", damaged)
+        await asyncio.sleep(30)
+        assert music.status.progress.lag_seconds > 28
+        music.ask("Disable")
+        await music.is_("DISABLED", destinations.DRAIN_SECONDS + 1)
+
+    story_of(story)()
+
+    assert "it is disabled" in caplog.text
 
 
 @story_of
@@ -238,14 +258,22 @@ def test_a_deleted_table_sends_the_rest_while_it_is_kept(is_cluster, kept_second
 
 @pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
 @pytest.mark.parametrize("is_away", [True, False])
-@pytest.mark.parametrize("end", ["no period", "purge", "undeletion"])
-def test_what_a_deleted_table_never_sends_is_logged_once(end, is_away, is_cluster, caplog):
+@pytest.mark.parametrize(
+    "end, disables",
+    [("no period", False), *itertools.product(["purge", "undeletion"], [False, True])],
+)
+def test_what_a_deleted_table_never_sends_is_logged_once(
+    end, disables, is_away, is_cluster, caplog
+):
     async def story(music):
         catalog, life = music.role.catalog, music.role.life
         life.kept_seconds = lambda _: 0 if end == "no period" else 3600
         await music.enable()
         music.function.is_away = is_away
         await music.put(1, 2)
+        if disables:
+            music.ask("Disable")
+            await asyncio.sleep(1)
         await music.call("DeleteTable", TableName="Music")
         await asyncio.sleep(5)
         if end == "purge":

@@ -108,8 +108,8 @@ class Deliverer(Consumer):
         after = self._sent if end == STAMPS else self.position.delivered
         try:
             if 0 < (first := self.reader.first_stamp(after)) < end:
-                last = self.reader.last_stamp(after, end - 1)
                 lag = max(0.0, self._context.clock.now() - milliseconds_of(first) / 1000)
+                last = self.reader.last_stamp(after, end - 1)
             else:
                 first = last = 0
         except StorageFailed:  # Anything may wait. The next step reports the failure.
