@@ -85,6 +85,8 @@ class _Connection(asyncio.Protocol):
         self._parser.close()
         if self._answering is not None:
             self._answering.cancel()
+        del self._parser  # It refers back here, as a cancelled task does.
+        self._answering = None
 
     def data_received(self, data: bytes) -> None:
         for start in range(0, len(data), PARSE_SLICE_BYTES):

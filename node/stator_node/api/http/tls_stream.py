@@ -6,6 +6,9 @@ page would cost a connection 1 MB for the rest of its life. This layer passes on
 
 Invariant: between two calls nothing waits here but an incomplete record. So flow control is that of
 the socket's transport, whose write buffer has everything that is unsent.
+
+An ended connection must be in no cycle of references, nor may its protocol. The collector counts
+objects and not OpenSSL's memory, so it would let 100 MB pile up.
 """
 
 from __future__ import annotations
@@ -44,6 +47,7 @@ class TlsStream(asyncio.Protocol, asyncio.Transport):
         self._deadline.cancel()
         if self._is_established:
             self._protocol.connection_lost(error)
+        del self._protocol
 
     def data_received(self, data: bytes) -> None:
         plain: list[bytes] = []

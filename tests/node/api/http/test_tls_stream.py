@@ -2,11 +2,15 @@
 
 import asyncio
 import contextlib
+import gc
 import ssl
+import weakref
 
 import pytest
 
 from stator_node.api.http.limits import HttpLimits
+from stator_node.api.http.response import Answer
+from stator_node.api.http.side_server import SideServer
 from support.api.http_wire import NEVER, RawClient, ScriptedExecutor, request, run, serving, until
 from support.machine.certificates import Authority
 
@@ -95,3 +99,68 @@ def test_answers_that_nobody_reads_count_toward_the_servers_bound(tmp_path):
             assert (served.endpoint.connections, served.endpoint.held_bytes) == (1, 0)
 
     run(scenario())
+
+
+class Waiting(SideServer):
+    """Answers a GET at once, and nothing else."""
+
+    answers_after_eof = False
+
+    async def answer(self, asked):
+        if asked.method != "GET":
+            await asyncio.Event().wait()
+        return Answer(200)
+
+    def refusal(self, status, message):
+        return Answer(status)
+
+
+@contextlib.asynccontextmanager
+async def main_port(context):
+    async with serving(ScriptedExecutor(), tls=context) as served:
+        yield served.endpoint
+
+
+@contextlib.asynccontextmanager
+async def side_port(context):
+    server = Waiting(HttpLimits())
+    await server.start("127.0.0.1", 0, context)
+    try:
+        yield server
+    finally:
+        await server.stop()
+
+
+@pytest.mark.parametrize("port", [main_port, side_port])
+@pytest.mark.parametrize(
+    "sent", [b"GET / HTTP/1.1\r\n\r\n", request(), b"nonsense\r\n", b""], ids=range(4)
+)
+def test_an_ended_connection_is_freed_at_once(port, sent, tmp_path):
+    """The collector counts objects, so it would let OpenSSL's memory pile up to 100 MB."""
+    alive = weakref.WeakSet()
+
+    class Noting(ssl.SSLContext):
+        def wrap_bio(self, *given, **named):
+            alive.add(made := super().wrap_bio(*given, **named))
+            return made
+
+    authority, context = Authority(tmp_path, "ours"), Noting(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*authority.sign("server"))
+    trust = ssl.create_default_context(cafile=authority.certificate)
+
+    async def scenario():
+        async with port(context) as server:
+            _, writer = await asyncio.open_connection("127.0.0.1", server.port, ssl=trust)
+            await until(lambda: server.connections == len(alive) == 1)
+            writer.write(sent)
+            writer.close()
+            await until(lambda: not server.connections)
+            for _ in range(5):  # A cancelled answer ends in a later iteration.
+                await asyncio.sleep(0)
+            assert not alive
+
+    gc.disable()
+    try:
+        run(scenario())
+    finally:
+        gc.enable()
