@@ -11,6 +11,7 @@ from simulation.product import removed_fixes
 
 CHEAP = ("few steps", "no regions", "no access", "no Cache", "no ScheduledExport", "no Rehearsal")
 GONE = "a table is gone"
+RECORDS = "stator_operator/object_records.py"
 
 
 def _fix(symptom, having, *edits):
@@ -25,12 +26,10 @@ FIXES = {
     ),
     "restored-backup-is-taken-again": _fix(
         "finished work is repeated",
-        ("no own storage", "Backup", ">restore_by_velero"),
-        (
-            "operator_api/requests.py",
-            "if handler is None:",
-            "if not handler or 'objects' in request.path:",
-        ),
+        ("no own storage", "no Trigger", "Backup", ">restore_by_velero"),
+        (RECORDS, "record = await self._bind(pool, key, sighting)", "record = None"),
+        (RECORDS, "digest, claimed_identity(body),", 'digest, "",'),
+        ("backups/backup_plan.py", "if arn_of(body) or not", "if True or not"),
     ),
     "prefix-hands-table-to-team": _fix(
         "a table changes hands",
