@@ -80,7 +80,7 @@ class FrameConnection(asyncio.Protocol):
         self.streams: Streams | None = None  # Set by the owner once both HELLOs say `packs`.
         # Called for an answer that was too large, with its partition.
         self.on_too_large: Callable[[TooLarge, int], None] = lambda _refusal, _partition_id: None
-        self.tls: object = None  # the transport's `ssl_object`
+        self.tls: object = None  # the transport's `ssl_object`, while it is open
         self._owner = owner
         self._queue_bytes_max = queue_bytes_max
         self._transport: asyncio.Transport | None = None  # None: not yet open, or being closed
@@ -237,6 +237,7 @@ class FrameConnection(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = self._leaving = None
+        self.tls = None  # Its owner may keep this in a cycle, and the collector counts no bytes.
         self._queue.clear()
         self._queue_bytes = self._run_pieces = self._run_bytes = 0
         if self.streams is not None:

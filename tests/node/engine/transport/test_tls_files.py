@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
+import gc
 import ssl
+import weakref
 from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 
+from stator_node.engine.transport.frame_format import FrameRefused, Hello
+from stator_node.engine.transport.link import Address
+from stator_node.engine.transport.seeds import shake_hands
+from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import (
     TlsFiles,
     TlsRefused,
     for_connecting,
     for_listening,
 )
+from support.engine.frame_peers import HOST, run, until
 from support.machine.certificates import Authority, laid
 
 
@@ -54,3 +61,31 @@ def test_a_key_with_a_password_is_refused_and_nobody_is_asked(
 
     with pytest.raises(TlsRefused, match="locked by a password"):
         TlsFiles(files.certificate, locked, files.authority).context(ssl.Purpose.SERVER_AUTH)
+
+
+def test_a_refused_connection_frees_its_tls_without_the_collector(tmp_path, ours):
+    files, alive = laid(tmp_path, "a", ours), weakref.WeakSet()
+
+    class Noted(ssl.SSLObject):
+        def do_handshake(self):
+            alive.add(self)
+            super().do_handshake()
+
+    async def scenario():
+        server = FrameServer(Hello("ours", "n1", "node", ""), None, tls=for_listening(files))
+        await server.start(HOST, 0)
+        tls, hello = for_connecting(files), Hello("another", "g", "gateway", "")
+        tls.sslobject_class = Noted
+        try:
+            with pytest.raises(FrameRefused):
+                await shake_hands(Address(HOST, server.port), hello, tls)
+            assert len(alive) == 1
+        finally:
+            await server.stop()
+        await until(lambda: not alive)
+
+    gc.disable()
+    try:
+        run(scenario())
+    finally:
+        gc.enable()
