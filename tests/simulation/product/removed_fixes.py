@@ -179,6 +179,8 @@ FIXES = {
             ("supervisor/descriptions.py", 'status != "DELETING":  #', 'status == "ACTIVE":  #'),
             ("supervisor/descriptions.py", "self.send(present)", "self.send(record)"),
             ("supervisor/table_work.py", "= partial(self._is_outdated, record)", "= bool"),
+            # A gateway's own copy of the catalog would have the Deny too.
+            ("cluster_client/newest_descriptions.py", "if record is not None and", "if False and"),
         ],
     ),
     "cut-gateway-keeps-old-policies": Fix(
