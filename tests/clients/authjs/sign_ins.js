@@ -1,4 +1,5 @@
-// Makes the calls of Auth.js's adapter for sign-ins and sign-outs, and counts the wrong answers.
+// Makes the calls of Auth.js's adapter for sign-ins and sign-outs, and prints each read after a
+// write: its name, whether it showed the write, and the seconds that both took.
 //     node sign_ins.js URL COUNT
 import { DynamoDBAdapter } from "@auth/dynamodb-adapter";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
@@ -9,22 +10,36 @@ const marshallOptions = { removeUndefinedValues: true, convertClassInstanceToMap
 const client = DynamoDBDocument.from(new DynamoDB({ endpoint }), { marshallOptions });
 const adapter = DynamoDBAdapter(client);
 
-const counts = { signedIn: 0, missedUsers: 0, missedAccounts: 0, missedSessions: 0, keptSessions: 0 };
+async function report(name, writeAndRead) {
+  const began = performance.now();
+  const shown = await writeAndRead();
+  console.log(JSON.stringify({ name, shown, seconds: (performance.now() - began) / 1000 }));
+  return shown;
+}
+
 for (let number = 0; number < Number(count); number++) {
   const email = `user-${number}@example.com`;
-  const { id } = await adapter.createUser({ email, emailVerified: null });
-  if ((await adapter.getUserByEmail(email))?.id !== id) counts.missedUsers++;
+  let id;
+  await report("user", async () => {
+    ({ id } = await adapter.createUser({ email, emailVerified: null }));
+    return (await adapter.getUserByEmail(email))?.id === id;
+  });
 
   const account = { provider: "example", providerAccountId: `${number}` };
-  await adapter.linkAccount({ ...account, userId: id, type: "oauth" });
-  if ((await adapter.getUserByAccount(account))?.id !== id) counts.missedAccounts++;
+  await report("account", async () => {
+    await adapter.linkAccount({ ...account, userId: id, type: "oauth" });
+    return (await adapter.getUserByAccount(account))?.id === id;
+  });
 
   const sessionToken = `session-${number}`;
-  await adapter.createSession({ sessionToken, userId: id, expires: new Date(Date.now() + 3.6e6) });
-  if ((await adapter.getSessionAndUser(sessionToken))?.user.id === id) counts.signedIn++;
-  else counts.missedSessions++;
+  const isSignedIn = await report("sign-in", async () => {
+    await adapter.createSession({ sessionToken, userId: id, expires: new Date(Date.now() + 3.6e6) });
+    return (await adapter.getSessionAndUser(sessionToken))?.user.id === id;
+  });
+  if (!isSignedIn) continue; // The adapter deletes only a session that it finds.
 
-  await adapter.deleteSession(sessionToken);
-  if (await adapter.getSessionAndUser(sessionToken)) counts.keptSessions++;
+  await report("sign-out", async () => {
+    await adapter.deleteSession(sessionToken);
+    return !(await adapter.getSessionAndUser(sessionToken));
+  });
 }
-console.log(JSON.stringify(counts));
