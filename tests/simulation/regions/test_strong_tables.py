@@ -21,7 +21,9 @@ SMALL = (1, 1, 1)
 
 
 def takes_all(self, now, ask, honest=Ordering.take):
-    return honest(self, now, ask._replace(based_on=1 << 60))
+    self._written.clear()
+    self._floor = 0
+    return honest(self, now, ask)
 
 
 def all_early(self, now, honest=Member.turn):
