@@ -32,7 +32,7 @@ class Progress:
     Only `last_error` has the target's own words, which may quote an item. `counts` are those
     since the last report. `has_more` stays true until the trigger's last shard has ended, and all
     of it is sent. `first_unsent` and `last_unsent` are the timestamps of the changes that wait, or
-    0. Only they prove that a change has left, because a clock that is behind hides a lag.
+    0. Only they prove that a change has left, because a clock that is behind shortens a lag.
     """
 
     lag_seconds: float = 0.0

@@ -102,6 +102,25 @@ def test_a_damaged_last_change_hides_neither_the_lag_nor_the_loss(monkeypatch, c
     assert "it is disabled" in caplog.text
 
 
+@pytest.mark.parametrize("fault", ["the clock is behind", "the feed is unreadable"])
+def test_a_backlog_has_a_lag_even_if_its_age_is_unknown(fault, monkeypatch):
+    def fail(*_):
+        raise StorageFailed("a block is damaged")
+
+    async def story(music):
+        await music.enable()
+        music.function.is_away = True
+        await music.put(1, 2)
+        if fault == "the clock is behind":
+            music.process.clock.ahead -= 60
+        else:
+            monkeypatch.setattr(FeedReader, "first_stamp", fail)
+        await asyncio.sleep(5)
+        assert music.status.progress.lag_seconds > 0
+
+    story_of(story)()
+
+
 @story_of
 async def test_update_changes_the_precision_and_nothing_else_is_taken_meanwhile(music):
     def update(precision, arn=ARN):

@@ -53,6 +53,7 @@ from stator_node.pending import doubling_pauses, rest, wait_until_set
 
 logger = logging.getLogger(__name__)
 
+LAG_SECONDS_MIN = 0.001  # of a backlog, whatever the clock says, because users wait for 0
 GATHER_SECONDS = 0.005  # from the start of a call to that of the next, unless its batch is full
 INDEX_GATHER_SECONDS = 0.1  # A search index syncs for each request, and shows changes each second.
 EXPIRY_MILLISECONDS = 60_000  # so much expires at once
@@ -108,14 +109,14 @@ class Deliverer(Consumer):
         after = self._sent if end == STAMPS else self.position.delivered
         try:
             if 0 < (first := self.reader.first_stamp(after)) < end:
-                lag = max(0.0, self._context.clock.now() - milliseconds_of(first) / 1000)
+                lag = self._context.clock.now() - milliseconds_of(first) / 1000
                 last = self.reader.last_stamp(after, end - 1)
             else:
                 first = last = 0
         except StorageFailed:  # Anything may wait. The next step reports the failure.
             first, last = after + 1, STAMPS - 1
         return Progress(
-            lag,
+            max(lag, LAG_SECONDS_MIN) if first else 0.0,
             self.problem,
             sends_items=self.position.fill_at is not None,
             needs_dead_letters=self.problem == FOR_DEAD_LETTERS,
