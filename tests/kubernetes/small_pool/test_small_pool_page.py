@@ -30,6 +30,7 @@ from support.blackbox import wait_for
 from testbed.addons.admission import ANY_USER_LABEL
 from testbed.chart import RELEASE, Helm
 from testbed.cluster import STORAGE_CLASS
+from testbed.kubectl import KubectlFailed
 from testbed.nodes import GATEWAY
 
 COMPONENT = "app.kubernetes.io/component"
@@ -87,7 +88,13 @@ def uninstall(cluster, helm):
             cluster.wait_until_ready(node)
     helm("uninstall", RELEASE, OWN, "--wait", "--ignore-not-found")
     kubectl.delete_pools(OWN)
-    kubectl("delete", "namespace", NAMESPACE, "--wait=false")
+
+    def is_deleted():
+        """The API server applies the chart's protection for a moment after its removal."""
+        with contextlib.suppress(KubectlFailed):
+            return kubectl("delete", "namespace", NAMESPACE, "--wait=false")
+
+    wait_for(is_deleted, "the namespace may be deleted")
 
 
 class Containers:
