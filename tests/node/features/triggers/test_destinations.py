@@ -83,10 +83,11 @@ def test_disable_sends_the_backlog_or_logs_it_whatever_the_clock_says(
     assert caplog.messages.count(said) == (not is_back)
 
 
-def test_a_damaged_last_change_hides_neither_the_lag_nor_the_loss(monkeypatch, caplog):
-    def damaged(*_):
-        raise StorageFailed("a bad block")
+def damaged(*_):
+    raise StorageFailed("a bad block")
 
+
+def test_a_damaged_last_change_hides_neither_the_lag_nor_the_loss(monkeypatch, caplog):
     async def story(music):
         await music.enable()
         music.function.is_away = True
@@ -104,9 +105,6 @@ def test_a_damaged_last_change_hides_neither_the_lag_nor_the_loss(monkeypatch, c
 
 @pytest.mark.parametrize("fault", ["the clock is behind", "the feed is unreadable"])
 def test_a_backlog_has_a_lag_even_if_its_age_is_unknown(fault, monkeypatch):
-    def fail(*_):
-        raise StorageFailed("a block is damaged")
-
     async def story(music):
         await music.enable()
         music.function.is_away = True
@@ -114,7 +112,7 @@ def test_a_backlog_has_a_lag_even_if_its_age_is_unknown(fault, monkeypatch):
         if fault == "the clock is behind":
             music.process.clock.ahead -= 60
         else:
-            monkeypatch.setattr(FeedReader, "first_stamp", fail)
+            monkeypatch.setattr(FeedReader, "first_stamp", damaged)
         await asyncio.sleep(5)
         assert music.status.progress.lag_seconds > 0
 
